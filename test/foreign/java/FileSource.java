@@ -71,7 +71,8 @@ public class FileSource extends SourceConnector {
         for (var line = file.readLine(); line != null; line = file.readLine()) {
           var text = new String(line.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
           var offset = Map.of("position", file.getFilePointer());
-          records.add(new SourceRecord(partition, offset, topic, Schema.STRING_SCHEMA, text));
+          // All to partition 0: only there do the lines keep their order.
+          records.add(new SourceRecord(partition, offset, topic, 0, Schema.STRING_SCHEMA, text));
         }
       } catch (IOException error) {
         throw new IllegalStateException(error);
