@@ -33,6 +33,11 @@ export class BrokerDirectory {
     return this.#addresses.length;
   }
 
+  /** Addresses that the cluster has named. */
+  get learned(): string[] {
+    return this.#learned.map(({ address }) => address);
+  }
+
   /** The broker to ask now; `avoid` only when there is no other. */
   pick(avoid?: string): string {
     const inTurn = this.#addresses.map((_, i) => this.#at(this.#current + i));
@@ -65,7 +70,7 @@ export class BrokerDirectory {
   learn(brokers: readonly Pick<BrokerInfo, 'id' | 'address'>[]): void {
     const current = this.#at(this.#current);
     this.#learned = brokers.filter(({ address }) => address !== '');
-    const addresses = new Set([...this.#given, ...this.#learned.map(({ address }) => address)]);
+    const addresses = new Set([...this.#given, ...this.learned]);
     this.#addresses = [...addresses].slice(0, ADDRESSES_MAX);
     this.#current = Math.max(0, this.#addresses.indexOf(current));
     for (const address of this.#lastUntilMs.keys()) {

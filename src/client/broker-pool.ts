@@ -111,6 +111,12 @@ export class BrokerPool {
     return [...this.#connections.values()].some((connection) => connection.isBusy);
   }
 
+  /** True while the channel to `address` is connected, or dials. */
+  isConnected(address: string): boolean {
+    const state = this.#connections.get(address)?.client.getChannel().getConnectivityState(false);
+    return state === connectivityState.READY || state === connectivityState.CONNECTING;
+  }
+
   /** The channel to `address`. Does not wait for it to connect. */
   connection(address: string): Connection {
     const known = this.#connections.get(address);

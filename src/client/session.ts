@@ -29,6 +29,7 @@ import type { Effect } from './retry-policy.js';
 import { anyBroker, leaderOf } from './routes.js';
 import type { Preference, RouteContext } from './routes.js';
 import { openStream } from './server-stream.js';
+import { Standby } from './standby.js';
 import type { CallOptions, PartitionRef, RetryListener } from './types.js';
 
 /** Age in milliseconds beyond which the list of brokers is asked for again, while the client is in use. */
@@ -106,6 +107,10 @@ export class Session implements RouteContext, ProbeContext {
       return response;
     },
     sleep: (pauseMs) => this.#lifetime.sleep(pauseMs),
+  });
+  readonly #standby = new Standby(this.#lifetime, {
+    unconnected: () => this.directory.learned.filter((address) => !this.#pool.isConnected(address)),
+    greet: (address, timeoutMs) => this.askBrokers(address, timeoutMs),
   });
   readonly #timeoutMs: number;
   readonly #onRetry: RetryListener | undefined;
@@ -189,9 +194,10 @@ export class Session implements RouteContext, ProbeContext {
     });
   }
 
-  /** Watches over a request that `asked` is to answer at once; see leader-watch.ts. Ends with `endAttempt`. */
-  beginAttempt(asked: Asked, effect: Effect): Attempt {
-    return this.#watch.begin(asked, effect, 0);
+  /** Watches over a request that `asked` is to answer within `silentMs`; see leader-watch.ts. Ends with `endAttempt`. */
+  beginAttempt(asked: Asked, effect: Effect, silentMs = 0): Attempt {
+    if (effect !== 'read') this.#standby.writes(performance.now());
+    return this.#watch.begin(asked, effect, silentMs);
   }
 
   endAttempt(attempt: Attempt): void {
@@ -273,7 +279,7 @@ export class Session implements RouteContext, ProbeContext {
     request: Request,
     timeoutMs: number,
   ): Promise<Response> {
-    const attempt = this.#watch.begin(asked, effect, silentMs);
+    const attempt = this.beginAttempt(asked, effect, silentMs);
     try {
       return await this.#send(asked.address, method, request, timeoutMs, attempt);
     } finally {

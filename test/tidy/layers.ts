@@ -129,6 +129,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'src/wire/codecs.ts': ['node:timers/promises', 'node:util', 'node:zlib'],
   // Two of its packages have no types, and are loaded by `require`.
   'src/wire/stepped-codecs.ts': ['node:module', 'fzstd'],
+  'src/wire/tcp-probe.ts': ['node:net'],
 };
 
 /** What a file imports: paths in the repository as `src/a/b.ts`, everything else as written. */

@@ -1,6 +1,5 @@
 /** `bellwether serve`: one broker, until it is told to stop. */
 import type { Command } from 'commander';
-import { setFlagsFromString } from 'node:v8';
 import { DEFAULT_CLUSTER_NAME, logLevel } from '../../config.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { BoundBroker, RunningBroker } from '../../server/start-broker.js';
@@ -11,6 +10,7 @@ import type { CliIo } from '../io.js';
 import { LEADER_BALANCE } from '../leader-balance.js';
 import { print } from '../output.js';
 import { stopSignal } from '../stop-signal.js';
+import { compiledAhead, letHeapGrow } from '../v8-flags.js';
 
 export function addServeCommand(program: Command, io: CliIo): void {
   program
@@ -78,11 +78,10 @@ async function serve(io: CliIo, flags: Readonly<Record<string, unknown>>, comman
   const settings = await gathered(io, flags, command);
   if (flags['check'] === true) return check(io, settings);
   const { config } = settings;
-  const [{ bindBroker }, { rejoin }, { createLog }] = await Promise.all([
-    import('../../server/start-broker.js'),
-    import('../../server/rejoin.js'),
-    import('../logger.js'),
-  ]);
+  const { createLog } = await import('../logger.js');
+  const [{ bindBroker }, { rejoin }] = await compiledAhead(() =>
+    Promise.all([import('../../server/start-broker.js'), import('../../server/rejoin.js')]),
+  );
   letHeapGrow();
   const log = createLog(config.id, logLevel(io.env));
   for (const warning of settings.warnings) log('warn', warning);
@@ -181,16 +180,4 @@ async function check(io: CliIo, { config, inForce, warnings }: GatheredSettings)
   const rows = inForce.map(({ name, value, from }) => [name, value, from]);
   const section = { name: 'setting', head: ['setting', 'value', 'from'], rows };
   await print(io.stdout, 'table', { document: inForce, sections: [section] });
-}
-
-/**
- * How much larger than what outlived the last full collection the heap, with the buffers that it holds, may become
- * before the next one, in percent of it. What a broker passes on are buffers outside of V8's heap. They count, while
- * so little else lives that V8 by itself, with 30 MB alive, collects all of it every 15 to 30 ms under load.
- */
-const HEAP_GROWING_PERCENT = 300;
-
-/** For a process that is a broker and nothing else: the flag is V8's, and holds for all of the process. */
-function letHeapGrow(): void {
-  setFlagsFromString(`--heap-growing-percent=${HEAP_GROWING_PERCENT}`);
 }

@@ -17,7 +17,7 @@ import type { BellwetherError } from '../../errors/bellwether-error.js';
 import { invariant } from '../../invariant.js';
 import { dialWith, type Tls } from '../../security/tls.js';
 import { fromServiceError } from '../../wire/status.js';
-import { probe } from './tcp-probe.js';
+import { probe } from '../../wire/tcp-probe.js';
 
 /** After a stream breaks, a peer that does not accept a TCP connection within this time counts as down. */
 const PROBE_MS = 10;

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { probe, type ProbeResult } from '../../../src/rpc/peers/tcp-probe.js';
+import { probe, type ProbeResult } from '../../src/wire/tcp-probe.js';
 
 const TIMEOUT_MS = 10;
 

@@ -4,7 +4,7 @@
  */
 
 import { connect } from 'node:net';
-import { splitAddress } from '../../config.js';
+import { splitAddress } from '../config.js';
 
 export type ProbeResult = 'refused' | 'answered' | 'silent';
 
