@@ -88,7 +88,7 @@ export class Announcer {
     const announcement = { group: id, term: raft.term, leader: this.#self, inSyncReplicas, leaderSinceMs };
     this.#led.set(id, { term: raft.term, leaderSinceMs, replicas, announcement });
     this.#events.announce(
-      known === undefined ? { ...announcement, report: this.#events.began(group) } : announcement,
+      known === undefined ? { report: this.#events.began(group), ...announcement } : announcement,
     );
   }
 }

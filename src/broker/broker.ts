@@ -10,7 +10,6 @@ import { BellwetherError } from '../errors/bellwether-error.js';
 import type { PartitionAssignment } from '../cluster/cluster-types.js';
 import { ForgottenError } from '../raft/forgotten.js';
 import type { Message } from '../raft/messages.js';
-import type { UnknownForm } from '../raft/unknown-form.js';
 import { asLogIndex, type BrokerId, type GroupId } from '../raft/types.js';
 import { Announcer } from './announcer.js';
 import { Balancer } from './balancer.js';
@@ -28,6 +27,7 @@ import { RaftGroupEvents } from './raft-group-events.js';
 import type { RaftGroup } from './raft-group.js';
 import { UnknownFormError, unknownFormIn } from './known-forms.js';
 import { LeaderTable } from './leader-table.js';
+import { diverged, type Leaving, outgrown } from './leaving.js';
 import { LIMITS } from './limits.js';
 import { BrokerMetrics } from '../metrics/broker-metrics.js';
 import { MetadataFollower } from './metadata-follower.js';
@@ -41,7 +41,7 @@ import { type Peers, peersOf } from './peers.js';
 import { allOf, type Leadership, leadershipOf } from './leadership.js';
 import type { LeaderAnnouncement, PeerTransport } from './peer-port.js';
 import { ProducerIds } from './producer-ids.js';
-import { type LeavingReason, Readiness } from './readiness.js';
+import { Readiness } from './readiness.js';
 import { Repairs, type Replica, replicaOf } from './repairs.js';
 import { RecordChecks } from './record-checks.js';
 import {
@@ -117,7 +117,7 @@ export class Broker {
     const oldestWriteMs = (): number => this.#scheduler.oldestWriteMs;
     this.disk = diskWatchOf(options, parts, oldestWriteMs, (ms) => this.#groupEvents.diskStalled(ms));
     this.liveness = this.#newLiveness();
-    this.table = new LeaderTable(parts.clock, (broker) => this.isAlive(broker));
+    this.table = new LeaderTable(parts.clock, this.isAlive.bind(this), (id) => this.#groupEvents.tell(id));
     this.#outbox = this.#newOutbox();
     const repairs = this.#newRepairs();
     this.#scheduler = new Scheduler(parts.clock, parts.journal, this.#outbox, {
@@ -238,6 +238,7 @@ export class Broker {
   #newDrain(): Drain {
     return new Drain({
       ...this.#surroundings,
+      hurry: (group) => this.hurry(group),
       begun: () => {
         this.balancer.stop();
         this.readiness.draining();
@@ -341,7 +342,9 @@ export class Broker {
     return broker === this.id || this.liveness.isUp(broker);
   }
 
+  /** This broker's part of a Raft group, which knows by then which links are up. */
   group(id: GroupId): RaftGroup | undefined {
+    this.#groupEvents.tell(id);
     return this.#scheduler.groups.get(id);
   }
 
@@ -349,7 +352,7 @@ export class Broker {
   step(group: GroupId, message: Message): void {
     const unknown = unknownFormIn(message);
     if (unknown === undefined) this.#inGroup(group, (raft, nowMs) => raft.step(nowMs, message));
-    else this.#outgrown(group, unknown);
+    else this.#leave(group, outgrown(unknown, this.features.version));
   }
 
   #inGroup(group: GroupId, act: (raft: RaftGroup['raft'], nowMs: number) => void): void {
@@ -360,29 +363,15 @@ export class Broker {
         act(host.raft, this.clock.monotonicMs());
         host.wake();
       } catch (error) {
-        if (error instanceof UnknownFormError) this.#outgrown(group, error.form);
-        else if (error instanceof ForgottenError) this.#diverged(group, error);
+        if (error instanceof UnknownFormError)
+          this.#leave(group, outgrown(error.form, this.features.version));
+        else if (error instanceof ForgottenError) this.#leave(group, diverged(error, this.id));
         else throw error;
       }
     });
   }
 
-  /**
-   * The log of a group has a form of a later release: this broker takes no further part in that group, neither votes nor
-   * acknowledges, until a release that knows the form is started on its data. Nothing of the form reaches its disk.
-   */
-  #outgrown(group: GroupId, { what, found, known }: UnknownForm): void {
-    const text = `${what} has ${found}, and release ${this.features.version} knows ${known}`;
-    this.#leave(group, 'OLD_RELEASE', text, 'until it runs a later release');
-  }
-
-  /** Others have forgotten what they promised. What this broker has of the group stays on its disk. */
-  #diverged(group: GroupId, { message }: ForgottenError): void {
-    const next = `until it is restarted; "bellwether broker replace ${this.id}" gives it what the leader has`;
-    this.#leave(group, 'DIVERGED', message, next);
-  }
-
-  #leave(id: GroupId, reason: LeavingReason, found: string, next: string): void {
+  #leave(id: GroupId, { reason, found, next }: Leaving): void {
     const host = this.group(id);
     if (host === undefined) return;
     const { topic, partition } = this.cluster.state.assignment(id) ?? CLUSTER_SUBJECT;
@@ -432,6 +421,12 @@ export class Broker {
     return this.#follower.partitions.get(group);
   }
 
+  /** Makes a replica, or tells it of links, before its turn: a client needs it. */
+  hurry(group: GroupId): void {
+    this.partitions.hurry(group);
+    this.#groupEvents.tell(group);
+  }
+
   /** Those of which this broker keeps replicas. */
   get partitions(): Partitions {
     return this.#follower.partitions;
@@ -471,6 +466,7 @@ export class Broker {
   }
 
   #dropGroup(group: GroupId): void {
+    this.#groupEvents.forget(group);
     this.#announcer.forget(group);
     this.balancer.forget(group);
     this.leadership.timeline.forget(group);

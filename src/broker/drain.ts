@@ -16,6 +16,8 @@ export interface DrainContext {
   readonly clock: Clock;
   readonly table: LeaderTable;
   groups(): Iterable<RaftGroup>;
+  /** Has a group know which links are up: it must not hand over to a broker that is gone. */
+  hurry(group: GroupId): void;
   /** Nothing moves here any more, and nobody is sent here. */
   begun(): void;
   /** Answers the long polls, so that none is cut off. */
@@ -86,6 +88,7 @@ function pause(clock: Clock, pauseMs: number): Promise<void> {
 function handOver(context: DrainContext, group: RaftGroup): boolean {
   const { self, clock } = context;
   const { raft } = group;
+  context.hurry(group.id);
   if (raft.transferTarget !== undefined) return true;
   // A leader that has not committed in its term yet catches nobody up; it will have in a moment.
   if (!raft.leadsWithCommit) return raft.voters.some((voter) => voter !== self && raft.isAlive(voter));

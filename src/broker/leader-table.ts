@@ -34,10 +34,13 @@ interface Known extends LeaderAnnouncement {
 export class LeaderTable {
   readonly #clock: Clock;
   readonly #isAlive: (broker: BrokerId) => boolean;
+  readonly #onAwaited: ((group: GroupId) => void) | undefined;
   readonly #known = new Map<GroupId, Known>();
   readonly #watchers = new Map<GroupId, Set<() => void>>();
 
-  constructor(clock: Clock, isAlive: (broker: BrokerId) => boolean) {
+  /** @param onAwaited Told of a group without a leader that somebody begins to wait for. */
+  constructor(clock: Clock, isAlive: (broker: BrokerId) => boolean, onAwaited?: (group: GroupId) => void) {
+    this.#onAwaited = onAwaited;
     this.#clock = clock;
     this.#isAlive = isAlive;
   }
@@ -52,9 +55,9 @@ export class LeaderTable {
     const last = known?.last;
     const follows = leader !== undefined && last !== undefined && last.term < term;
     this.#known.set(announcement.group, {
-      ...announcement,
       last: leader === undefined ? last : { leader, term },
       previous: follows ? last : known?.previous,
+      ...announcement,
     });
     this.look(announcement.group);
   }
@@ -133,10 +136,15 @@ export class LeaderTable {
     const watchers = this.#watchers.get(group) ?? new Set();
     this.#watchers.set(group, watchers);
     watchers.add(look);
+    if (this.leaderIdOf(group) === undefined) this.#onAwaited?.(group);
     return () => {
       watchers.delete(look);
       if (watchers.size === 0 && this.#watchers.get(group) === watchers) this.#watchers.delete(group);
     };
+  }
+
+  isWatched(group: GroupId): boolean {
+    return this.#watchers.has(group);
   }
 
   /** Lets everyone who waits look again: a broker came or went. */

@@ -68,17 +68,22 @@ export class LeadershipTimeline {
     this.#suspicions.delete(peer);
   }
 
-  /** A link went down, whose last sign of life was at `lastSignMs`; `suspected` tells of each group then. */
-  linkDown(peer: BrokerId, cause: LeadershipCause, lastSignMs: number | undefined): void {
-    const sinceMs = this.#context.clock.monotonicMs();
-    this.#suspicions.set(peer, { cause, lastSignMs, sinceMs, blockedMs: undefined });
-  }
-
-  /** The core of a group is about to be told that the link is down. */
-  suspected({ id, raft }: RaftGroup, peer: BrokerId): void {
-    const suspicion = this.#suspicions.get(peer);
-    if (suspicion === undefined || raft.leader !== peer) return;
-    this.#endings.set(id, { ...suspicion, previous: { leader: peer, term: raft.term } });
+  /**
+   * A link went down, whose last sign of life was at `lastSignMs`.
+   *
+   * @returns What to call before the core of each group is told; the link may be up again by then.
+   */
+  linkDown(
+    peer: BrokerId,
+    cause: LeadershipCause,
+    lastSignMs: number | undefined,
+  ): (group: RaftGroup) => void {
+    const suspicion = { cause, lastSignMs, sinceMs: this.#context.clock.monotonicMs(), blockedMs: undefined };
+    this.#suspicions.set(peer, suspicion);
+    return ({ id, raft }) => {
+      if (raft.leader !== peer) return;
+      this.#endings.set(id, { previous: { leader: peer, term: raft.term }, ...suspicion });
+    };
   }
 
   /** The core of a group is about to be ordered to campaign by its leader. */

@@ -80,7 +80,11 @@ export const LIMITS = {
   /** Groups that are taken in at a time, as `Pace` says, where they are there already or have lost a leader. */
   groupsPace: { atOnceMax: 256, unsettledMax: 192, lookMs: 5, takeMs: 50 },
   /** The same for new ones: nobody waits for them as for those, and other topics must not notice. */
-  newGroupsPace: { atOnceMax: 96, unsettledMax: 96, lookMs: 75, takeMs: 4 },
+  newGroupsPace: { atOnceMax: 96, unsettledMax: 96, lookMs: 75, takeMs: 4, isGentle: true },
+  /** The same for idle ones that hear of a lost broker while others are in use: about a thousand a second. */
+  idleGroupsPace: { atOnceMax: 0, unsettledMax: 40, lookMs: 40, takeMs: 50, isGentle: true },
+  /** A group is in use for this long after it was written to, and while a client waits for it. */
+  inUseMs: 60_000,
   /** A group without a leader counts as unsettled for this long. */
   settleMsMax: 400,
   /**

@@ -18,6 +18,8 @@ export interface Pace {
   readonly lookMs: number;
   /** Time in which more are taken in at one look. */
   readonly takeMs: number;
+  /** True where the pace leaves time for other work, which then need not wait for fuller passes of the ready loop. */
+  readonly isGentle?: boolean;
 }
 
 export interface PacedGroupsContext {
@@ -38,7 +40,6 @@ export class PacedGroups {
   /** Taken in and not settled, with the time until when that matters. */
   readonly #unsettled = new Map<GroupId, number>();
   #isPlanned = false;
-  #done: () => void = () => undefined;
 
   constructor(context: PacedGroupsContext) {
     this.#context = context;
@@ -50,12 +51,11 @@ export class PacedGroups {
     return this.#waiting.has(group);
   }
 
-  /** A few are taken in at once, before those that wait already. @param done Called when nothing waits any more. */
-  add(groups: readonly GroupId[], done: () => void = () => undefined): void {
+  /** A few are taken in at once, before those that wait already. */
+  add(groups: readonly GroupId[]): void {
     const { atOnceMax } = this.#pace;
     for (const group of groups.slice(atOnceMax)) this.#waiting.add(group);
     for (const group of groups.slice(0, atOnceMax)) this.#take(group);
-    this.#done = done;
     this.#plan();
   }
 
@@ -72,11 +72,7 @@ export class PacedGroups {
   }
 
   #plan(): void {
-    if (this.#isPlanned) return;
-    if (this.#waiting.size === 0) {
-      this.#done();
-      return;
-    }
+    if (this.#isPlanned || this.#waiting.size === 0) return;
     this.#isPlanned = true;
     this.#context.clock.schedule(this.#pace.lookMs, () => {
       this.#isPlanned = false;
@@ -86,7 +82,8 @@ export class PacedGroups {
   }
 
   #turn(): void {
-    this.#context.workload.heavy();
+    if (this.#pace.isGentle === true) this.#context.workload.busy();
+    else this.#context.workload.heavy();
     const nowMs = this.#context.clock.monotonicMs();
     for (const [group, untilMs] of this.#unsettled) {
       if (untilMs <= nowMs || this.#context.isSettled(group)) this.#unsettled.delete(group);

@@ -1,6 +1,7 @@
 /**
  * What concerns all groups of a broker at once: a link to a peer that comes up or breaks, and a disk that does not
- * answer. Groups that have nothing to do then are left alone, as there may be thousands.
+ * answer. There may be thousands of groups, so they are told a few at a time, those in use first. Each hears of every
+ * event, in order, and before it takes a message or a request.
  */
 
 import type { BrokerId, GroupId } from '../raft/types.js';
@@ -8,9 +9,11 @@ import type { Announcer } from './announcer.js';
 import type { Balancer } from './balancer.js';
 import type { BrokerParts } from './broker-options.js';
 import type { Clock } from './clock.js';
+import { CLUSTER_GROUP } from './cluster-host.js';
 import type { RaftGroup } from './raft-group.js';
 import type { LeaderTable } from './leader-table.js';
 import type { Leadership } from './leadership.js';
+import { LIMITS } from './limits.js';
 import type { Liveness, SuspicionCause } from './liveness.js';
 import type { Outbox } from './outbox.js';
 import { PacedGroups } from './paced-groups.js';
@@ -34,13 +37,26 @@ export interface GroupEventsContext {
 
 type Act = (group: RaftGroup, nowMs: number) => void;
 
+/** An event is garbage once all groups have heard of it. */
+interface GroupEvent {
+  readonly act: Act;
+  next: GroupEvent | undefined;
+}
+
 export class RaftGroupEvents {
   readonly #context: GroupEventsContext;
-  /** What the groups are being told, and what they are to be told next. */
-  readonly #events: Act[] = [];
+  /** The oldest event that each group has not heard of. */
+  readonly #untold = new Map<GroupId, GroupEvent>();
+  #newest: GroupEvent | undefined;
+  readonly #urgent: PacedGroups;
+  readonly #idle: PacedGroups;
 
   constructor(context: GroupEventsContext) {
     this.#context = context;
+    const { clock, workload } = context;
+    const paced = { clock, workload, look: (id: GroupId) => this.#tellInTurn(id), isSettled: () => true };
+    this.#urgent = new PacedGroups(paced);
+    this.#idle = new PacedGroups({ ...paced, pace: LIMITS.idleGroupsPace });
   }
 
   linkUp(peer: BrokerId): void {
@@ -64,13 +80,11 @@ export class RaftGroupEvents {
     const { liveness, log } = this.#context;
     const { timeline } = this.#context.leadership;
     log('peer is down', { peer, cause });
-    timeline.linkDown(peer, cause, liveness.lastConfirmedMs(peer));
+    const suspected = timeline.linkDown(peer, cause, liveness.lastConfirmedMs(peer));
     this.#eachGroup((group, nowMs) => {
-      timeline.suspected(group, peer);
+      suspected(group);
       group.raft.peerDown(nowMs, peer);
-      // An election that is due at once must not wait for the loop to come round to the timers.
-      if (group.raft.deadlineMs <= nowMs) group.raft.tick(nowMs);
-    });
+    }, 'slowly');
   }
 
   /** Others must lead what this broker cannot write. */
@@ -79,34 +93,58 @@ export class RaftGroupEvents {
     this.#eachGroup(({ raft }, nowMs) => raft.stepDown(nowMs, 'DISK_STALLED'));
   }
 
-  /** Each event after the one before. Groups that are made meanwhile know of it. */
-  #eachGroup(act: Act): void {
-    this.#events.push(act);
-    if (this.#events.length === 1) this.#next();
-  }
-
-  #next(): void {
-    const [act] = this.#events;
-    if (act === undefined) return;
-    const { scheduler, table, clock, workload } = this.#context;
-    const look = (group: GroupId): void => this.#tell(group, act);
-    const paced = new PacedGroups({ clock, workload, look, isSettled: () => true });
-    paced.add([...scheduler.groups.keys()], () => {
-      scheduler.wakeOutbox();
-      table.livenessChanged();
-      this.#events.shift();
-      this.#next();
-    });
-  }
-
-  #tell(id: GroupId, act: Act): void {
+  /** Tells a group now what it has not heard yet: somebody needs it. */
+  tell(id: GroupId): void {
+    const oldest = this.#untold.get(id);
+    if (oldest === undefined) return;
+    this.#untold.delete(id);
     const { scheduler, clock } = this.#context;
     const group = scheduler.groups.get(id);
     if (group === undefined) return;
     const { raft } = group;
     const followed = raft.role === 'follower';
-    this.#context.guarded(() => act(group, clock.monotonicMs()));
+    this.#context.guarded(() => {
+      for (let event: GroupEvent | undefined = oldest; event !== undefined; event = event.next) {
+        event.act(group, clock.monotonicMs());
+      }
+    });
     // A follower that goes on trusting its leader has nothing to do: of thousands most are that.
     if (!followed || raft.deadlineMs !== Infinity) group.wake();
+  }
+
+  /** The group is dropped. One that is made in its place knows the links as they are. */
+  forget(id: GroupId): void {
+    this.#untold.delete(id);
+  }
+
+  /** @param idlePace How idle groups are told while clients use others, which their elections would hold up. */
+  #eachGroup(act: Act, idlePace: 'quickly' | 'slowly' = 'quickly'): void {
+    const { scheduler, table, clock } = this.#context;
+    const event: GroupEvent = { act, next: undefined };
+    if (this.#newest !== undefined) this.#newest.next = event;
+    this.#newest = event;
+    const sinceMs = clock.monotonicMs() - LIMITS.inUseMs;
+    const inUse: GroupId[] = [];
+    const idle: GroupId[] = [];
+    for (const { id, writtenMs } of scheduler.groups.values()) {
+      if (!this.#untold.has(id)) this.#untold.set(id, event);
+      const isInUse = id === CLUSTER_GROUP || writtenMs >= sinceMs || table.isWatched(id);
+      (isInUse ? inUse : idle).push(id);
+    }
+    const hasClients = inUse.some((id) => id !== CLUSTER_GROUP);
+    const isSlow = idlePace === 'slowly' && hasClients && idle.length > LIMITS.groupsPace.atOnceMax;
+    this.#urgent.add(isSlow ? inUse : inUse.concat(idle));
+    if (isSlow) this.#idle.add(idle);
+    scheduler.wakeOutbox();
+    table.livenessChanged();
+  }
+
+  #tellInTurn(id: GroupId): void {
+    if (!this.#untold.has(id)) return;
+    this.tell(id);
+    const raft = this.#context.scheduler.groups.get(id)?.raft;
+    const nowMs = this.#context.clock.monotonicMs();
+    // An election that is due at once must not wait for the loop to come round to the timers.
+    if (raft !== undefined && raft.deadlineMs <= nowMs) this.#context.guarded(() => raft.tick(nowMs));
   }
 }

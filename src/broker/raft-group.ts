@@ -12,7 +12,14 @@ import type { Raft } from '../raft/raft.js';
 import type { ReadRefusal } from '../raft/reads.js';
 import type { Ready } from '../raft/ready.js';
 import type { ReadId } from '../raft/state.js';
-import { asLogIndex, type EntryKind, type GroupId, type LogIndex, type Term } from '../raft/types.js';
+import {
+  asLogIndex,
+  ENTRY_KIND,
+  type EntryKind,
+  type GroupId,
+  type LogIndex,
+  type Term,
+} from '../raft/types.js';
 import type { GroupLog } from '../storage/group-log.js';
 import type { JournalWrite } from '../storage/journal.js';
 import type { MachineState } from '../storage/stored-group.js';
@@ -82,6 +89,8 @@ export class RaftGroup {
   readonly id: GroupId;
   readonly raft: Raft;
   readonly log: GroupLog;
+  /** When its log last took an entry other than the no-op that opens a term. */
+  writtenMs = -Infinity;
   readonly #machine: GroupMachine;
   /** Messages that wait for a write, in the order of the writes. */
   #unsent: Unsent[] = [];
@@ -175,8 +184,11 @@ export class RaftGroup {
       writes.push({ kind: 'hardState', group: this.id, state: ready.hardState });
     }
     if (ready.snapshot !== undefined) this.#install(ready.snapshot, writes);
-    if (ready.entries.length > 0) this.log.append(ready.entries);
-    if (ready.entries.length > 0) writes.push({ kind: 'entries', group: this.id, entries: ready.entries });
+    if (ready.entries.length > 0) {
+      this.log.append(ready.entries);
+      writes.push({ kind: 'entries', group: this.id, entries: ready.entries });
+      if (ready.entries.at(-1)?.kind !== ENTRY_KIND.NOOP) this.writtenMs = nowMs;
+    }
     for (const message of ready.messages) outbox.add(this.id, message);
     if (ready.messagesAfterPersist.length > 0) {
       this.#unsent.push({ sequence: ready.sequence, messages: ready.messagesAfterPersist });

@@ -6,6 +6,7 @@ import { LIMITS } from './limits.js';
 export class Workload {
   readonly #clock: Clock;
   #heavyAtMs = -Infinity;
+  #busyAtMs = -Infinity;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -14,6 +15,12 @@ export class Workload {
   /** Called again and again while there is so much to do. */
   heavy(): void {
     this.#heavyAtMs = this.#clock.monotonicMs();
+    this.busy();
+  }
+
+  /** The same for work that leaves time for more. */
+  busy(): void {
+    this.#busyAtMs = this.#clock.monotonicMs();
   }
 
   get isHeavy(): boolean {
@@ -21,6 +28,6 @@ export class Workload {
   }
 
   get wasHeavyLately(): boolean {
-    return this.#clock.monotonicMs() - this.#heavyAtMs < LIMITS.heavyLatelyMs;
+    return this.#clock.monotonicMs() - this.#busyAtMs < LIMITS.heavyLatelyMs;
   }
 }

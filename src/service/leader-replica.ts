@@ -28,7 +28,7 @@ export function assignmentOf(
  */
 export function leaderReplica(broker: Broker, ref: PartitionRef): PartitionHost {
   const assignment = assignmentOf(broker, ref);
-  broker.partitions.hurry(assignment.group);
+  broker.hurry(assignment.group);
   const replica = broker.replica(assignment.group);
   if (replica?.leads !== true) throw broker.elsewhere(assignment.group, assignment);
   return replica;

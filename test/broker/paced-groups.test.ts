@@ -20,11 +20,10 @@ function rig(isSettled: (group: GroupId) => boolean) {
 }
 
 describe('PacedGroups', () => {
-  it('takes a few at once, and says so at once', () => {
+  it('takes a few at once', () => {
     const { paced, seen, workload } = rig(() => false);
-    let isDone = false;
-    paced.add(GROUPS.slice(0, 10), () => (isDone = true));
-    expect([seen, isDone, workload.wasHeavyLately]).toEqual([GROUPS.slice(0, 10), true, false]);
+    paced.add(GROUPS.slice(0, 10));
+    expect([seen, workload.wasHeavyLately]).toEqual([GROUPS.slice(0, 10), false]);
   });
 
   it('takes many in their order, as fast as they settle, and never too many in one turn', () => {
