@@ -86,7 +86,7 @@ export function validateRecordBatch(batch: Uint8Array, limits: RecordBatchLimits
     return { ok: true, header, needsKeys, maxTimestampMs };
   }
   const verdict = validateRecords(batch, header, BATCH_HEADER_BYTES, needsKeys);
-  return verdict.ok ? { ...verdict, header, needsKeys } : verdict;
+  return verdict.ok ? { ok: true, header, needsKeys, maxTimestampMs: verdict.maxTimestampMs } : verdict;
 }
 
 /** Magic first: before it is known to be 2, no other field is known to be where we read it. */

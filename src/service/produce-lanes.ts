@@ -66,7 +66,7 @@ export class ProduceLanes {
     const lane = this.#lane(`${topic}/${String(partition)}`);
     const nowMs = this.#broker.clock.monotonicMs();
     const deadlineMs = nowMs + taken.timeoutMs;
-    const write: Write = { ...taken, deadlineMs, times: new WriteTimes(nowMs), outcome: undefined };
+    const write: Write = { deadlineMs, times: new WriteTimes(nowMs), outcome: undefined, ...taken };
     this.#requests += 1;
     this.#bytes += batch.length;
     lane.unanswered.push(write);

@@ -23,8 +23,9 @@ import { asGroupId, type GroupId } from '../raft/types.js';
 
 /** What is read at a time. */
 const WINDOW_BYTES = 1_048_576;
-/** The same where a frame was just passed over, as the file stays. */
-const PASSING_WINDOW_BYTES = 65_536;
+/** The same where at least this much of a frame was just passed over, as the file stays: the next is probably as large. */
+const PASSING_WINDOW_BYTES = 4_096;
+const PASSED_BYTES_MIN = 65_536;
 /** Frames sorted in one turn of the event loop: a few ms. */
 const TURN_FRAMES_MAX = 1_024;
 /** Full files that wait to be copied before the journal's writes have to keep the copier's pace. */
@@ -259,7 +260,7 @@ export class Sealer {
       this.#copied(taken.end - at);
       at = taken.end;
       if (at >= window.length || taken.nextFrameBytes > 0) {
-        const isPassing = at > window.length;
+        const isPassing = at >= window.length + PASSED_BYTES_MIN;
         return Math.max(isPassing ? PASSING_WINDOW_BYTES : WINDOW_BYTES, taken.nextFrameBytes);
       }
       // Others have their turn.

@@ -139,24 +139,21 @@ export function appendReplyFromWire(
   reply: wire.GroupAppendReply,
 ): InGroup<AppendReply> {
   const group = groupField(reply.groupId);
-  const { readRound } = reply;
-  const common = { kind: 'appendReply', from, to, term: termField(reply.term), readRound } as const;
+  const { readRound, accepted } = reply;
+  const kind = 'appendReply';
+  const term = termField(reply.term);
   const index = indexField(reply.matchIndex);
-  return reply.accepted
-    ? {
-        group,
-        message: { ...common, accepted: true, matchIndex: index, commitIndex: indexField(reply.commitIndex) },
-      }
-    : {
-        group,
-        message: {
-          ...common,
-          accepted: false,
-          rejectedIndex: index,
-          hintIndex: indexField(reply.hintIndex),
-          hintTerm: termField(reply.hintTerm),
-        },
-      };
+  // Field by field: V8 takes a slow path where fields follow a spread, and each record passes here twice.
+  if (accepted) {
+    const commitIndex = indexField(reply.commitIndex);
+    return { group, message: { kind, from, to, term, readRound, accepted, matchIndex: index, commitIndex } };
+  }
+  const hintIndex = indexField(reply.hintIndex);
+  const hintTerm = termField(reply.hintTerm);
+  return {
+    group,
+    message: { kind, from, to, term, readRound, accepted, rejectedIndex: index, hintIndex, hintTerm },
+  };
 }
 
 export function voteRequestToWire({ group, message }: InGroup<VoteRequest>): wire.VoteRequest {
