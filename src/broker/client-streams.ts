@@ -3,7 +3,9 @@
 import { BellwetherError } from '../errors/bellwether-error.js';
 import type { Clock } from './clock.js';
 import { ConsumeRoom } from './consume-room.js';
+import { FetchRoom } from './fetch-room.js';
 import { LIMITS } from './limits.js';
+import { LongAnswers } from './long-answers.js';
 
 /** A stream, as far as the end of its broker goes. */
 export interface ClientStream {
@@ -58,11 +60,15 @@ export class ClientStreams {
   readonly produce = new OpenStreams('produce', LIMITS.produceStreamsMax);
   readonly consume = new OpenStreams('consume', LIMITS.consumeStreamsMax);
   readonly consumeRoom: ConsumeRoom;
+  readonly fetchRoom: FetchRoom;
+  readonly longAnswers: LongAnswers;
   /** Bytes of batches that were taken from clients, on streams or not, and not answered. */
   unansweredBytes = 0;
 
   constructor(clock: Clock) {
     this.consumeRoom = new ConsumeRoom(clock);
+    this.fetchRoom = new FetchRoom(clock);
+    this.longAnswers = new LongAnswers(clock);
   }
 
   /** Ends all streams, and those to come: the broker stops. */

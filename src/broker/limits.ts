@@ -116,6 +116,16 @@ export const LIMITS = {
   /** Bytes that one fetch returns at most, one larger batch aside. */
   fetchBytesMax: 2_097_152,
   fetchBytesDefault: 1_048_576,
+  /** Bytes of records that all fetches of a broker hold, and the part of what is free that one of them may take. */
+  fetchRoomBytes: 134_217_728,
+  fetchRoomShare: 1 / 16,
+  /** Fetches of up to this size have that much room besides. */
+  smallFetchBytes: 65_536,
+  smallFetchRoomBytes: 16_777_216,
+  /** How long an unread answer counts there: `unreadStallMsMax`, and two looks of its listener. */
+  fetchLeaseMsMax: 12_000,
+  /** How long a fetch of Kafka's protocol waits for room before it is answered without records. */
+  fetchRoomWaitMs: 5_000,
   /** Longest long poll. */
   fetchWaitMsMax: 30_000,
   /** Long polls that wait at one partition; further ones are answered at once, empty. */
@@ -235,6 +245,9 @@ export const LIMITS = {
   scrubPauseMs: 86_400_000,
   /** How long every broker must have known a feature level before it is put in force. */
   featureLevelDelayMs: 600_000,
+  /** How long a broker of a new cluster waits for that level before it says that it serves, and the pause between two looks. */
+  firstLevelMsMax: 1_000,
+  firstLevelLookMs: 5,
   /** Pause before a data folder that could not be marked with the level in force is marked again. */
   featureLevelRetryMs: 5_000,
   /** Bytes that the consumer groups of one partition may take, half a million of them; beyond it none is added. */

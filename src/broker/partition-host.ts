@@ -272,20 +272,22 @@ export class PartitionHost implements GroupMachine {
     return confirmed(this.#clock, read, timeoutMs);
   }
 
+  /** Waits up to `waitMs` for a committed record at `offset`, or until `signal` is aborted. @throws As `checkOffset` */
+  async poll(offset: number, waitMs: number, signal?: AbortSignal): Promise<void> {
+    this.checkOffset(offset);
+    if (offset >= this.log.highWatermark && waitMs > 0)
+      await this.#polls.reached(asOffset(offset), waitMs, signal);
+  }
+
   /**
-   * Reads committed batches from `offset` on, up to `bytesMax` (the first batch always), and waits up to
-   * `waitMs` for one to appear, or until `signal` is aborted.
+   * Reads committed batches from `offset` on, up to `bytesMax` (the first batch always).
    *
    * @throws BellwetherError OFFSET_OUT_OF_RANGE below the log start or beyond the log end.
    */
-  async fetch(offset: number, bytesMax: number, waitMs: number, signal?: AbortSignal): Promise<Fetched> {
+  async fetch(offset: number, bytesMax: number): Promise<Fetched> {
+    if (this.#isDropped) throw this.#elsewhere();
     this.checkOffset(offset);
     const from = asOffset(offset);
-    if (from >= this.log.highWatermark && waitMs > 0) {
-      await this.#polls.reached(from, waitMs, signal);
-      if (this.#isDropped) throw this.#elsewhere();
-      this.checkOffset(offset);
-    }
     const first = this.log.indexOfOffset(from);
     const { highWatermark, logStartOffset } = this.log;
     if (first === undefined) return { batches: [], highWatermark, logStartOffset };

@@ -35,6 +35,7 @@ interface Answer {
   readonly key: number;
   isReady: boolean;
   pieces: readonly Uint8Array[];
+  delivered: (() => void) | undefined;
 }
 
 export class Connection {
@@ -179,7 +180,7 @@ export class Connection {
 
   #work(request: Request): void {
     const { api, handle } = request.served;
-    const answer: Answer = { key: api.key, isReady: false, pieces: [] };
+    const answer: Answer = { key: api.key, isReady: false, pieces: [], delivered: undefined };
     this.#answers.push(answer);
     if (api.key !== PRODUCE.key) this.#hurry = new AbortController();
     const { service, caller } = this.#client;
@@ -192,6 +193,9 @@ export class Connection {
       caller,
       version: request.asked,
       clientId: request.clientId,
+      onDelivered: (listener: () => void) => {
+        answer.delivered = listener;
+      },
       ...signals,
     };
     void (async () => {
@@ -213,7 +217,10 @@ export class Connection {
     this.#socket.cork();
     for (let first = this.#answers[0]; first?.isReady === true; first = this.#answers[0]) {
       this.#answers.shift();
-      for (const piece of first.pieces) this.#socket.write(piece);
+      const { pieces, delivered } = first;
+      pieces.forEach((piece, nth) =>
+        this.#socket.write(piece, nth === pieces.length - 1 ? delivered : undefined),
+      );
     }
     this.#socket.uncork();
     if (this.#isEnding) this.end();

@@ -41,6 +41,8 @@ export interface RequestContext extends Pick<ClientConnection, 'service' | 'call
   readonly signal: AbortSignal;
   /** The same; and when another request waits for this one to end. */
   readonly hurried: AbortSignal;
+  /** Sets the one function that is called once the answer has left this process, or cannot any more. */
+  readonly onDelivered: (listener: () => void) => void;
 }
 
 /** Resolves with the answer; with undefined where there is to be none. When it rejects the connection is closed. */

@@ -94,7 +94,11 @@ async function invoke<Req, Res>(
   checkListener(call, options);
   checkRequest(call.request);
   const timeoutMs = callTimeoutMs(Number(call.getDeadline()) - Date.now());
-  return handler(call.request, callerOf(call, options), { timeoutMs, signal });
+  const onDelivered = (listener: () => void): void => {
+    if (call.cancelled) listener();
+    else call.once('cancelled', listener);
+  };
+  return handler(call.request, callerOf(call, options), { timeoutMs, signal, onDelivered });
 }
 
 /**

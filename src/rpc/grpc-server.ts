@@ -18,6 +18,7 @@ import type { ServiceHandlers } from './adapt.js';
 import { boundedService } from './bounded-request.js';
 import { onlyTrusted, readCertificatesOnce } from './caller.js';
 import { boundHalfSent, type HalfSentLimits } from './half-sent.js';
+import { paceCalls } from './paced-calls.js';
 import {
   http2ServersOf,
   openConnectionWindows,
@@ -111,6 +112,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
       warn(openConnectionWindows(server, windowBytes));
       if (options.halfSent !== undefined) warn(boundHalfSent(server, options.halfSent));
       if (options.unread !== undefined) warn(boundUnread(server, options.unread));
+      if (callers === 'clients') warn(paceCalls(server));
       return port;
     },
     onClose(closer) {

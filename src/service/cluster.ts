@@ -68,7 +68,7 @@ export async function metadata(
   const named = [...new Set(names)].sort();
   const topics =
     names.length === 0 ? sortedTopics(broker, call.access) : named.map((name) => knownTopic(broker, name));
-  const describer = new TopicDescriber(broker);
+  const describer = new TopicDescriber(broker, call.signal);
   const described: TopicDescription[] = [];
   for (const topic of topics) described.push(await describer.describe(topic));
   return { ...describeMembers(broker, {}, call), topics: described };

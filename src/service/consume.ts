@@ -152,7 +152,7 @@ class Reader implements ClientStream {
         await this.#woken();
         continue;
       }
-      const fetched = await replica.fetch(offset, this.#bytesMax(), 0);
+      const fetched = await replica.fetch(offset, this.#bytesMax());
       const bytes = bytesOf(fetched);
       room.holds(this, bytes);
       this.#broker.metrics.topics.read(this.#request.topic, bytes);

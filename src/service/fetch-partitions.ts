@@ -4,6 +4,8 @@ import type { Broker } from '../broker/broker.js';
 import type { Fetched, PartitionHost } from '../broker/partition-host.js';
 import { asDefect } from '../broker/errors.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
+import { LIMITS } from '../broker/limits.js';
+import { BATCH_BYTES_MAX } from '../limits.js';
 import { asOffset } from '../records/offset.js';
 import type { Access } from './access.js';
 import { checkPartitionRef } from './fields.js';
@@ -56,21 +58,26 @@ export async function fetchPartitions(
     if (leftMs <= 0 || signal?.aborted === true || isEnough(replicaAt, partitions, bytesMin)) break;
     await somethingNew(broker, partitions, leftMs, signal);
   }
-  const outcomes: FetchOutcome[] = [];
-  // Whoever gave up waiting is told where the partitions stand, and gets no records.
+  const { fetchRoom } = broker.streams;
+  const atOnce = Math.min(bytesMax, access.pace.bytesMax, fetchRoom.shareBytes);
+  const wantedBytes = Math.min(bytesToRead(replicaAt, partitions), Math.max(atOnce, BATCH_BYTES_MAX));
   const isOwing = access.pace.delayMs('read') > 0;
-  let leftBytes = isOwing ? 0 : Math.min(bytesMax, access.pace.bytesMax);
-  let isFirst = !isOwing;
+  const lease = isOwing ? undefined : await fetchRoom.enter(wantedBytes, LIMITS.fetchRoomWaitMs, signal);
+  const outcomes: FetchOutcome[] = [];
+  let readBytes = 0;
   for (const partition of partitions) {
+    // A reader that is beyond its quota, or found no room, is told where the partitions stand, and gets no records.
+    const leftBytes = lease === undefined ? 0 : atOnce - readBytes;
+    const isFirst = lease !== undefined && readBytes === 0;
     const outcome = await read(replicaAt, partition, leftBytes, isFirst, timeoutMs);
     outcomes.push(outcome);
     if (outcome instanceof BellwetherError) continue;
     const bytes = bytesOf(outcome);
     access.pace.moved('read', bytes);
-    leftBytes -= bytes;
+    readBytes += bytes;
     broker.metrics.topics.read(partition.topic, bytes);
-    if (bytes > 0) isFirst = false;
   }
+  lease?.holds(readBytes, call.onDelivered);
   return { outcomes, throttleMs: Math.ceil(access.pace.delayMs('read')) };
 }
 
@@ -103,6 +110,20 @@ function isEnough(replicaAt: ReplicaAt, partitions: readonly FetchedPartition[],
     }
   }
   return bytes >= bytesMin;
+}
+
+/** What the partitions have for the reader at most; a first batch may be larger than it allows. */
+function bytesToRead(replicaAt: ReplicaAt, partitions: readonly FetchedPartition[]): number {
+  let bytes = 0;
+  for (const partition of partitions) {
+    try {
+      const there = replicaAt(partition).log.bytesFrom(asOffset(partition.offset));
+      bytes += Math.min(there, Math.max(partition.bytesMax, BATCH_BYTES_MAX));
+    } catch {
+      // `read` tells the reader why there is nothing.
+    }
+  }
+  return bytes;
 }
 
 /** Resolves when any of the partitions has more committed records, or may have another leader; at the latest after `waitMs`. */
@@ -144,7 +165,7 @@ async function read(
     const { highWatermark, logStartOffset } = replica.log;
     if (leftBytes <= 0 && !isFirst) return { batches: [], highWatermark, logStartOffset };
     const bytesMax = Math.max(1, Math.min(partition.bytesMax, leftBytes));
-    const fetched = await replica.fetch(partition.offset, bytesMax, 0);
+    const fetched = await replica.fetch(partition.offset, bytesMax);
     return isFirst ? fetched : { ...fetched, batches: within(fetched.batches, leftBytes) };
   } catch (error) {
     return error instanceof BellwetherError ? error : asDefect(error);

@@ -15,6 +15,8 @@ export interface CallOptions {
   readonly timeoutMs: number;
   /** Aborted once nobody waits for the result: a long poll ends then. */
   readonly signal?: AbortSignal | undefined;
+  /** Calls back once the answer has left this process, or its client is gone. Left out: the answer waits nowhere. */
+  readonly onDelivered?: ((listener: () => void) => void) | undefined;
 }
 
 /** What an operation knows of its call. */

@@ -189,7 +189,7 @@ export interface FetchedFromTopic extends Fetched {
  * Reads committed record batches. A replica that does not lead serves what it knows to be committed when
  * the caller allows it, or when no leader is known: committed records never change.
  *
- * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER, NO_LEADER, OFFSET_OUT_OF_RANGE.
+ * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER, NO_LEADER, OFFSET_OUT_OF_RANGE, REQUEST_TIMEOUT.
  */
 export async function fetch(broker: Broker, request: FetchRequest, call: Call): Promise<FetchedFromTopic> {
   const { offset, bytesMax = LIMITS.fetchBytesDefault, waitMs } = request;
@@ -197,6 +197,7 @@ export async function fetch(broker: Broker, request: FetchRequest, call: Call): 
   checkOffset('offset', offset);
   checkInt('max_bytes', bytesMax, 1, LIMITS.fetchBytesMax);
   checkInt('max_wait_ms', waitMs, 0, LIMITS.fetchWaitMsMax);
+  const deadlineMs = broker.clock.monotonicMs() + call.timeoutMs;
   const leftMs = await paced(broker, 'read', call);
   const { pace } = call.access;
   const assignment = assignmentOf(broker, request);
@@ -207,12 +208,28 @@ export async function fetch(broker: Broker, request: FetchRequest, call: Call): 
     throw broker.elsewhere(assignment.group, assignment);
   }
   const topicId = broker.cluster.state.topicId(request.topic) ?? '';
-  const atOnce = Math.min(bytesMax, pace.bytesMax);
-  const fetched = await partition.fetch(offset, atOnce, Math.min(waitMs, leftMs), call.signal);
+  await partition.poll(offset, Math.min(waitMs, leftMs), call.signal);
+  const { fetchRoom } = broker.streams;
+  const atOnce = Math.min(bytesMax, pace.bytesMax, fetchRoom.shareBytes);
+  const wantedBytes = Math.min(partition.log.bytesFrom(asOffset(offset)), Math.max(atOnce, BATCH_BYTES_MAX));
+  const lease = await fetchRoom.enter(wantedBytes, deadlineMs - broker.clock.monotonicMs(), call.signal);
+  if (lease === undefined) throw noRoomToFetch(broker);
+  const fetched = await partition.fetch(offset, atOnce).catch((error: unknown) => {
+    lease.holds(0);
+    throw error;
+  });
   const bytes = bytesOf(fetched);
+  // The listener may unpack what is compressed.
+  const mayGrow = fetched.batches.some((batch) => readBatchHeader(batch).compression !== 0);
+  lease.holds(mayGrow ? LIMITS.fetchBytesMax : bytes, call.onDelivered);
   broker.metrics.topics.read(request.topic, bytes);
   pace.moved('read', bytes);
   return { ...fetched, topicId };
+}
+
+function noRoomToFetch({ id }: Broker): BellwetherError {
+  const text = `the deadline passed while the answers to other fetches took all room at broker ${id}: fetch again`;
+  return new BellwetherError('REQUEST_TIMEOUT', text, { metadata: { broker: id } });
 }
 
 /** Which offset of a partition is wanted: the log start offset, the high watermark, that of the youngest record or of a time. */

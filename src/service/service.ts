@@ -169,7 +169,7 @@ function bind<O extends Readonly<Record<string, Operation>>>(
   const bound = Object.entries(operations).map(([name, run]) => {
     const rule: Rule<never> = rules[name as keyof O];
     const call = measured(broker, name);
-    const operation = (caller: Caller, request: never, { timeoutMs, signal }: CallOptions) =>
+    const operation = (caller: Caller, request: never, { timeoutMs, signal, onDelivered }: CallOptions) =>
       call(() => {
         check();
         const admit = (): Access => {
@@ -178,7 +178,15 @@ function bind<O extends Readonly<Record<string, Operation>>>(
           return access;
         };
         const whenRefused: Call['whenRefused'] = (end) => watchRefusal(broker, admit, end);
-        return run(broker, request, { caller, timeoutMs, signal, reach, access: admit(), whenRefused });
+        return run(broker, request, {
+          caller,
+          timeoutMs,
+          signal,
+          onDelivered,
+          reach,
+          access: admit(),
+          whenRefused,
+        });
       });
     return [name, operation];
   });

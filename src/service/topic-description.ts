@@ -3,6 +3,7 @@
 import type { Broker } from '../broker/broker.js';
 import type { PartitionAssignment, TopicState } from '../cluster/cluster-types.js';
 import { hostsOf } from '../cluster/desired.js';
+import { BellwetherError } from '../errors/bellwether-error.js';
 
 /** Described in one turn of the event loop: a topic may have thousands, and others write meanwhile. */
 const PARTITIONS_PER_TURN = 500;
@@ -28,22 +29,36 @@ export interface PartitionDescription {
 /** Describes topics, one after the other. */
 export class TopicDescriber {
   readonly #broker: Broker;
-  #described = 0;
+  readonly #signal: AbortSignal | undefined;
+  /** Partitions that may still be described in this turn. */
+  #left = PARTITIONS_PER_TURN;
+  #hadTurn = false;
 
-  constructor(broker: Broker) {
+  /** @param signal Ends a long description that nobody waits for any more. */
+  constructor(broker: Broker, signal?: AbortSignal) {
     this.#broker = broker;
+    this.#signal = signal;
   }
 
   async describe({ topic, partitions }: TopicState): Promise<TopicDescription> {
-    const { clock, cluster } = this.#broker;
+    const { cluster } = this.#broker;
     const described: PartitionDescription[] = [];
+    if (partitions.length > this.#left) await this.#nextTurn();
     for (const assignment of partitions) {
+      if (this.#left === 0) await this.#nextTurn();
       described.push(this.#partition(assignment));
-      this.#described += 1;
-      if (this.#described % PARTITIONS_PER_TURN === 0)
-        await new Promise<void>((resolve) => clock.defer(resolve));
+      this.#left -= 1;
     }
     return { topic, topicId: cluster.state.topicId(topic) ?? '', partitions: described };
+  }
+
+  async #nextTurn(): Promise<void> {
+    await this.#broker.streams.longAnswers.turn(this.#hadTurn);
+    if (this.#signal?.aborted === true) {
+      throw new BellwetherError('REQUEST_TIMEOUT', 'the caller gave up while large topics were described');
+    }
+    this.#hadTurn = true;
+    this.#left = PARTITIONS_PER_TURN;
   }
 
   #partition(assignment: PartitionAssignment): PartitionDescription {

@@ -25,7 +25,7 @@ export interface LookUpTopicsRequest {
 export async function lookUpTopics(
   broker: Broker,
   { topics, leaderWaitMs = 0 }: LookUpTopicsRequest,
-  { access }: Call,
+  { access, signal }: Call,
 ): Promise<(TopicDescription | BellwetherError)[]> {
   const wanted = topics ?? sortedTopics(broker, access);
   const deadlineMs = broker.clock.monotonicMs() + leaderWaitMs;
@@ -33,7 +33,7 @@ export async function lookUpTopics(
     const known = broker.cluster.state.topics.get(topic);
     if (known !== undefined) await leadersElected(broker, known, deadlineMs - broker.clock.monotonicMs());
   }
-  const describer = new TopicDescriber(broker);
+  const describer = new TopicDescriber(broker, signal);
   const found: (TopicDescription | BellwetherError)[] = [];
   for (const each of wanted) {
     try {

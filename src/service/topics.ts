@@ -198,10 +198,14 @@ export async function alterTopicConfig(
 export async function describeTopic(
   broker: Broker,
   { topic }: TopicRequest,
+  { signal }: Call,
 ): Promise<{ readonly topic: TopicDescription; readonly config: Setting[] }> {
   checkTopicName(topic);
   const known = knownTopic(broker, topic);
-  return { topic: await new TopicDescriber(broker).describe(known), config: describeSettings(known.config) };
+  return {
+    topic: await new TopicDescriber(broker, signal).describe(known),
+    config: describeSettings(known.config),
+  };
 }
 
 export interface ListTopicsRequest {

@@ -66,7 +66,7 @@ class Rig {
   }
 
   fetch(offset: number, waitMs = 0, bytesMax = 1_000_000) {
-    return this.partition.fetch(offset, bytesMax, waitMs);
+    return this.partition.poll(offset, waitMs).then(() => this.partition.fetch(offset, bytesMax));
   }
 }
 

@@ -16,7 +16,7 @@ const NO_TERM = -1;
  * partitions; who comes with one is told to begin anew.
  */
 export const fetch = serve(FETCH, async (request, context) => {
-  const { service, caller, hurried: signal } = context;
+  const { service, caller, hurried: signal, onDelivered } = context;
   if (request.sessionId !== 0) {
     return { errorCode: KAFKA_ERROR.FETCH_SESSION_ID_NOT_FOUND, sessionId: 0, responses: [] };
   }
@@ -33,7 +33,7 @@ export const fetch = serve(FETCH, async (request, context) => {
   const { outcomes, throttleMs: throttleTimeMs } = await service.fetchPartitions(
     caller,
     { partitions, bytesMin, bytesMax, waitMs: Math.min(waitMs, waitMsMax) },
-    { timeoutMs: TIMEOUT_MS, signal },
+    { timeoutMs: TIMEOUT_MS, signal, onDelivered },
   );
   const hints = await leaderHints(
     context,

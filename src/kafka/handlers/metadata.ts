@@ -28,7 +28,7 @@ export const metadata = serve(METADATA, async (request, context) => {
   const wanted = request.topics?.map(({ name = '', topicId }) => ({ topic: name, topicId }));
   // In the first version none stands for all.
   const isAll = wanted === undefined || (version === 0 && wanted.length === 0);
-  const call = { timeoutMs: CREATE_MS_MAX };
+  const call = { timeoutMs: CREATE_MS_MAX, signal: context.signal };
   const { connection } = context;
   const mayWait = !isAll && performance.now() >= connection.leaderWaitFromMs;
   const leaderWaitMs = mayWait ? LEADER_WAIT_MS : 0;
