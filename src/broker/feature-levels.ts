@@ -103,6 +103,18 @@ export class FeatureLevels {
     this.#shown.set(broker, { version, featureLevel, sinceMs });
   }
 
+  /**
+   * A new cluster begins at the first level, and raises it with a heartbeat. Resolves once it has, so that its first client
+   * is not told to upgrade; after `firstLevelMsMax` at the latest, as a broker may be missing.
+   */
+  async settled(): Promise<void> {
+    const { clock, state } = this.#context;
+    const deadlineMs = clock.monotonicMs() + LIMITS.firstLevelMsMax;
+    while (this.#isNewCluster && state().featureLevel < this.own && clock.monotonicMs() < deadlineMs) {
+      await new Promise<void>((resolve) => clock.schedule(LIMITS.firstLevelLookMs, resolve));
+    }
+  }
+
   /** Called with each heartbeat. */
   look(): void {
     const inForce = this.#context.state().featureLevel;

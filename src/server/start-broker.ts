@@ -276,6 +276,8 @@ async function takePart(broker: Broker, service: Service, { kafka, outside }: Ad
   const isRegistered = await register(broker);
   broker.readiness.look();
   if (!isRegistered) return;
+  await broker.features.settled();
+  if (!broker.isServing) return;
   kafka?.server.serve(service);
   outside.serveKafka();
 }

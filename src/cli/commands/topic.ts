@@ -64,7 +64,7 @@ function addCreate(topic: Command, io: CliIo): void {
     .argument('<topic>', 'name of the topic: 1 to 249 characters of [a-zA-Z0-9._-]')
     .option(
       '--partitions <n>',
-      `number of partitions: 1 to ${PARTITIONS_MAX} (default 1)`,
+      `number of partitions: 1 to ${PARTITIONS_MAX} (default: the brokers' --default-partitions)`,
       integer(1, PARTITIONS_MAX),
     )
     .option(

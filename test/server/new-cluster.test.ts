@@ -1,0 +1,10 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { startCluster } from '../../src/testing/test-cluster.js';
+
+it.each([3, 2, 1])('a new cluster of %i has all features for its first call', async (brokers) => {
+  const cluster = await startCluster({ brokers });
+  onTestFinished(() => cluster.stop());
+  const { admin } = await cluster.client();
+  await admin.addUser('billing');
+  expect(JSON.stringify(await admin.listUsers())).toContain('billing');
+});
