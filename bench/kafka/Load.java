@@ -19,7 +19,7 @@ import org.apache.kafka.common.TopicPartition;
  */
 public class Load {
   static final int PARTITIONS = 3;
-  /** Records at the end of a partition that are not read: who asks for what is not there yet waits. */
+  /** Records at the end of a partition that are not read: a reader that asks for what is not there yet waits. */
   static final int UNREAD = 4_000;
 
   static Properties properties(String brokers, String... settings) {

@@ -62,7 +62,7 @@ function Cluster({ live, map }: { readonly live: Live; readonly map: ClusterMap 
             leader={map.topics[place]?.leaders[chosen.partition]}
             onClose={() => {
               goTo(addressOf([]), { replace: true });
-              // Who came by keyboard goes on where it was.
+              // The keyboard focus returns to the grid.
               document.querySelector<HTMLElement>('.grid')?.focus({ preventScroll: true });
             }}
           />

@@ -34,7 +34,7 @@ export interface CleaningTools {
   readonly wallMs: () => number;
   /** Lets others have their turn; rejects when the broker stops. */
   readonly rest: () => Promise<void>;
-  /** Resolves once so many more bytes may be written; rejects when the broker stops. */
+  /** Resolves once this many more bytes may be written; rejects when the broker stops. */
   readonly room: (bytes: number) => Promise<void>;
 }
 

@@ -26,7 +26,7 @@ export class KeyOffsets {
     this.#ends = new Float64Array(this.#slots);
   }
 
-  /** Whether so many more keys have a place. */
+  /** Whether this many more keys have a place. */
   hasRoomFor(keys: number): boolean {
     return this.#count + keys <= this.#keysMax;
   }

@@ -52,7 +52,7 @@ export class MetadataFollower implements ClusterEvents {
     this.reassignment.metadataChanged(changes);
     for (const { kind, ...change } of changes) {
       if ('broker' in change) this.#mayHaveAnotherDisk([change.broker.id]);
-      if (kind === 'topicCreated' || kind === 'topicDeleted') this.#forgetStrangers();
+      if (kind === 'topicCreated' || kind === 'topicDeleted') this.#forgetGoneGroups();
     }
   }
 
@@ -61,7 +61,7 @@ export class MetadataFollower implements ClusterEvents {
     this.partitions.adopt();
     this.reassignment.lookAtAll();
     this.#mayHaveAnotherDisk(state.brokers.keys());
-    this.#forgetStrangers();
+    this.#forgetGoneGroups();
   }
 
   /** What a broker had counts no more when its disk may be another one (B12). */
@@ -70,7 +70,7 @@ export class MetadataFollower implements ClusterEvents {
   }
 
   /** Whoever led a partition that is gone leads nothing, and what was created elsewhere is awaited no more. */
-  #forgetStrangers(): void {
+  #forgetGoneGroups(): void {
     const { table, parking } = this.#context;
     const state = this.#context.state();
     table.forgetAll((group) => state.isDeleted(group));

@@ -98,7 +98,7 @@ async function readFrom(
   { last, offset, bytesMax }: BatchRange,
 ): Promise<Uint8Array[]> {
   const end = asLogIndex(last + 1);
-  /** One without records that was passed: who finds no other goes on behind it. */
+  /** One without records that was passed: a reader that finds no other goes on behind it. */
   let passed: Uint8Array[] = [];
   let from = start;
   while (from < end && from >= log.firstIndex) {

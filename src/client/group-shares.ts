@@ -17,7 +17,7 @@ export interface Share {
   readonly over: AbortSignal;
 }
 
-/** Who wants which topics, as a member of which group. */
+/** The topics that a member wants, and its group. */
 interface Membership {
   readonly group: string;
   readonly topics: WantedTopics;

@@ -16,7 +16,7 @@ const LOOK_MS = 10_000;
 /** A look takes this long at most, in milliseconds: it is tried again, and must not hold up the end of a process. */
 const LOOK_TIMEOUT_MS = 1_000;
 
-/** A topic to which nothing was sent for so many looks is asked for again with its next record only: 5 minutes. */
+/** A topic to which nothing was sent for this many looks is asked for again with its next record only: 5 minutes. */
 const IDLE_LOOKS_MAX = 30;
 
 /** Topics that are asked for at the same time. */

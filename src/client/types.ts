@@ -125,7 +125,7 @@ export interface FetchOptions extends CallOptions {
   /** 1 to 10000. Default 500. */
   readonly maxRecords?: number;
   /**
-   * Give the last batch whole, though it may go beyond `maxRecords` by up to 9999: who reads on from `nextOffset` gets
+   * Give the last batch whole, though it may go beyond `maxRecords` by up to 9999: a reader that reads on from `nextOffset` gets
    * every batch once, where it would come again for the rest of it. Default false.
    */
   readonly wholeBatches?: boolean;

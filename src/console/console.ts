@@ -81,7 +81,7 @@ export class Console implements Pick<Site, 'answer'> {
     checkSender(request);
     const caller = { ...request.caller, ...shownToken(request) };
     const visitor = this.#options.identify(caller);
-    /** Strangers share one client, whatever they show. */
+    /** Unknown callers share one client, whatever they show. */
     const shown = visitor.user === undefined ? {} : caller;
     if (request.method === 'POST') return this.#answerPost(request, name, shown, visitor);
     if (request.method !== 'GET') throw notFound(request);

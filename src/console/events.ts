@@ -5,8 +5,8 @@ import { BellwetherError } from '../errors/bellwether-error.js';
 import type { ClusterMap } from '../service/cluster-map.js';
 
 /**
- * Pause between two looks at the map. With each something is sent, if only a comment: who does not read is found out by
- * what he leaves unread.
+ * Pause between two looks at the map. With each something is sent, if only a comment: a page that does not read is found out by
+ * what it leaves unread.
  */
 const LOOK_MS = 1_000;
 /** The same where leadership has just moved: a broker may have died, and the map says so. */

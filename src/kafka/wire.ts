@@ -67,7 +67,7 @@ export class WireReader {
     return new WireReader(this.take(size), this.#elements);
   }
 
-  /** Comes before so many elements are read. @throws MalformedMessageError when the message has too many */
+  /** Comes before this many elements are read. @throws MalformedMessageError when the message has too many */
   allowElements(count: number): void {
     this.#elements.left -= count;
     if (this.#elements.left < 0) throw new MalformedMessageError('a message has too many elements');

@@ -77,7 +77,7 @@ async function make({ broker, service, config, tls, onDefect }: ConsoleParts): P
   });
 }
 
-/** Where TLS tells who is who, or rights hold, strangers see nothing. */
+/** Where TLS tells who is who, or rights hold, unknown callers see nothing. */
 function visitorOf(broker: Broker, caller: HttpCaller): ReturnType<ConsoleOptions['identify']> {
   const { user, hasRights } = identify(broker, caller);
   return { user, isAdmitted: hasRights ?? (!caller.hasTls || user !== undefined) };

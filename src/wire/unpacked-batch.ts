@@ -4,7 +4,7 @@ import { BATCH_ATTRIBUTE, BATCH_FIELD, BATCH_HEADER_BYTES, viewOf } from '../rec
 import { withRecords } from '../records/remaining-records.js';
 import { CODEC, type Codec, codecOf, DECOMPRESSED_BYTES_MAX } from './codecs.js';
 
-/** The last batch, for as long as nobody needs its memory: who reads a large one in parts comes back for it at once. */
+/** The last batch, for as long as nobody needs its memory: a reader that reads a large one in parts comes back for it at once. */
 let last: WeakRef<{ readonly packed: Uint8Array; readonly unpacked: Uint8Array }> | undefined;
 
 /** The same records in a batch that is not compressed. Not to be written to. */

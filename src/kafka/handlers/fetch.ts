@@ -13,7 +13,7 @@ const NO_TERM = -1;
 
 /**
  * Reads from the partitions that this broker leads. Sessions are never begun, so that each request names all of its
- * partitions; who comes with one is told to begin anew.
+ * partitions; a reader that comes with one is told to begin anew.
  */
 export const fetch = serve(FETCH, async (request, context) => {
   const { service, caller, hurried: signal, onDelivered } = context;
