@@ -14,6 +14,8 @@ export const LIMITS = {
    */
   heartbeatTimeoutMsMin: 150,
   heartbeatTimeoutMsMax: 350,
+  /** Longest wait for heartbeats that are sent out of turn: more than it takes to notice a process that has ended. */
+  rollCallMsMax: 100,
   /** The timeout of a peer that is not known yet. */
   heartbeatTimeoutMsStart: 300,
   /**

@@ -69,12 +69,21 @@ interface Link {
   ageMs: number;
 }
 
+/** Heartbeats that were sent out of turn. */
+interface RollCall {
+  /** The peers that have not answered, each with the heartbeat that it is to confirm. */
+  readonly awaited: Map<BrokerId, number>;
+  end(): void;
+}
+
 export class Liveness {
   readonly #clock: Clock;
   readonly #workload: Pick<Workload, 'wasHeavyLately'>;
   readonly #metrics: LivenessMetrics;
   readonly #events: LivenessEvents;
   readonly #links = new Map<BrokerId, Link>();
+  readonly #rollCalls = new Set<RollCall>();
+  #nextRollCall: Promise<void> | undefined;
   #lastBeatMs = 0;
   /** Until the next beat. */
   #intervalMs: number = LIMITS.heartbeatIntervalMs;
@@ -146,6 +155,42 @@ export class Liveness {
     return link?.up === true ? { sent: link.sequence, confirmed: link.confirmedSequence } : undefined;
   }
 
+  /**
+   * Resolves once each peer has confirmed a heartbeat that was sent after this call, or is down; after `rollCallMsMax` at the
+   * latest. Callers in one turn of the event loop share the heartbeats.
+   */
+  rollCall(): Promise<void> {
+    this.#nextRollCall ??= new Promise((resolve) => {
+      this.#clock.defer(() => {
+        this.#nextRollCall = undefined;
+        this.#callRoll(resolve);
+      });
+    });
+    return this.#nextRollCall;
+  }
+
+  #callRoll(resolve: () => void): void {
+    const up = [...this.#links].filter(([, link]) => link.up);
+    const end = (): void => {
+      cancel();
+      this.#rollCalls.delete(rollCall);
+      resolve();
+    };
+    const cancel = this.#clock.schedule(LIMITS.rollCallMsMax, end);
+    const rollCall = { awaited: new Map(up.map(([peer, link]) => [peer, link.sequence + 1])), end };
+    this.#rollCalls.add(rollCall);
+    for (const [peer, link] of up) this.#send(peer, link);
+    if (up.length === 0) end();
+  }
+
+  #accountedFor(peer: BrokerId, sequence: number): void {
+    for (const rollCall of this.#rollCalls) {
+      const { awaited } = rollCall;
+      if (sequence >= (awaited.get(peer) ?? 0)) awaited.delete(peer);
+      if (awaited.size === 0) rollCall.end();
+    }
+  }
+
   /** True while both streams to the peer are open, whether or not it confirms. */
   reaches(peer: BrokerId): boolean {
     const link = this.#links.get(peer);
@@ -194,6 +239,7 @@ export class Liveness {
     link.confirmedSequence = Math.max(link.confirmedSequence, sequence);
     link.lastSignMs = this.#clock.monotonicMs();
     link.roundTrips.observe(link.lastSignMs - sentAtMs);
+    this.#accountedFor(peer, sequence);
     // Silence is judged by the beat alone, which knows of this process's own lag.
     if (!link.up) this.#judge(peer, link, 'HEARTBEAT_MISSED');
   }
@@ -268,5 +314,6 @@ export class Liveness {
   #lost(peer: BrokerId, cause: SuspicionCause): void {
     this.#metrics.peerLosses.of({ peer, cause }).add();
     this.#events.linkDown(peer, cause);
+    this.#accountedFor(peer, Infinity);
   }
 }

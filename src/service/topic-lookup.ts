@@ -29,6 +29,8 @@ export async function lookUpTopics(
 ): Promise<(TopicDescription | BellwetherError)[]> {
   const wanted = topics ?? sortedTopics(broker, access);
   const deadlineMs = broker.clock.monotonicMs() + leaderWaitMs;
+  // A client may see its leader die a moment before this broker does. Told the same leader, librdkafka waits for up to a second.
+  if (leaderWaitMs > 0 && wanted.length > 0) await broker.liveness.rollCall();
   for (const { topic } of leaderWaitMs === 0 ? [] : wanted) {
     const known = broker.cluster.state.topics.get(topic);
     if (known !== undefined) await leadersElected(broker, known, deadlineMs - broker.clock.monotonicMs());
