@@ -22,16 +22,15 @@ const POSITION_MAX = 2 ** 32 - 1;
 /** Room in the arena for a frame: its header, and less than 8 bytes of padding. */
 const ARENA_BYTES_PER_FRAME = FRAME_HEADER_BYTES + 8;
 
-const utf8 = new TextEncoder();
 const NO_PAYLOAD = new Uint8Array(0);
 
 /** Bytes that a hard state takes in the journal. */
 export function hardStateFrameBytes(state: HardState): number {
-  return frameBytes(votePayload(state).length);
+  return frameBytes(Buffer.byteLength(state.votedFor ?? ''));
 }
 
 function votePayload(state: HardState): Uint8Array {
-  return state.votedFor === undefined ? NO_PAYLOAD : utf8.encode(state.votedFor);
+  return state.votedFor === undefined ? NO_PAYLOAD : Buffer.from(state.votedFor);
 }
 
 /** Where a batch goes. */

@@ -23,7 +23,7 @@
  * was left over from an earlier life never passes. The header has a CRC of its own because the payload
  * is written by clients: nobody can make a header that passes without knowing the seed.
  */
-import { crc32 } from './crc32.js';
+import { crc32, shortCrc32 } from './crc32.js';
 
 import type { UnknownForm } from '../raft/unknown-form.js';
 import { FILE_HEADER_BYTES } from './journal-file.js';
@@ -95,7 +95,7 @@ export function encodeFrameHeader(target: Buffer, at: number, header: FrameHeade
   target.writeUInt8(header.kind, at + 27);
   target.writeUIntLE(header.group, at + 28, 6);
   target.writeUIntLE(header.index, at + 34, 6);
-  target.writeUInt32LE(crc32(target.subarray(at + 4, at + FRAME_HEADER_BYTES), seed), at);
+  target.writeUInt32LE(shortCrc32(target, at + 4, at + FRAME_HEADER_BYTES, seed), at);
 }
 
 /**
@@ -108,7 +108,7 @@ export function decodeFrameHeader(source: Buffer, at: number, header: FrameHeade
   if (at + FRAME_HEADER_BYTES > source.length) return false;
   const type = source.readUInt8(at + 26);
   if (type === 0) return false;
-  const crc = crc32(source.subarray(at + 4, at + FRAME_HEADER_BYTES), seed);
+  const crc = shortCrc32(source, at + 4, at + FRAME_HEADER_BYTES, seed);
   if (crc !== source.readUInt32LE(at)) return false;
   header.payloadBytes = source.readUInt32LE(at + 4);
   header.payloadCrc = source.readUInt32LE(at + 8);

@@ -27,7 +27,7 @@ export interface JournalOptions {
   readonly checkpointFiles?: number;
   /** Step in which a file is extended with zeros ahead of the frames. Default 1 MiB. */
   readonly preallocateBytes?: number;
-  /** Payload bytes of durable entries kept in memory, for all groups together. Default 64 MiB. */
+  /** Payload bytes of durable entries kept in memory, for all groups together; large ones count more. Default 64 MiB. */
   readonly cacheBytes?: number;
   /** Room kept for when the disk is full, in a file `ballast` beside the folder. Default 0, none. */
   readonly ballastBytes?: number;

@@ -2,6 +2,17 @@
 import type { EntrySlot } from './entry-slot.js';
 import { invariant } from '../invariant.js';
 
+/**
+ * A large payload counts several times its size. It is cheap to read back, and costly to keep: under load it would outlive
+ * V8's young generation, and each 64 MiB of such buffers start a full collection.
+ */
+const LARGE_BYTES_MIN = 32 * 1024;
+const LARGE_WEIGHT = 8;
+
+function countedBytes({ payloadBytes }: EntrySlot): number {
+  return payloadBytes < LARGE_BYTES_MIN ? payloadBytes : LARGE_WEIGHT * payloadBytes;
+}
+
 /** A doubly linked list through the slots, so that a truncated entry leaves at once. */
 export class PayloadCache {
   readonly #bytesMax: number;
@@ -15,7 +26,7 @@ export class PayloadCache {
     this.#bytesMax = bytesMax;
   }
 
-  /** Payload bytes held now. */
+  /** Payload bytes held now, as they are counted. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -28,7 +39,7 @@ export class PayloadCache {
     if (this.#newest === undefined) this.#oldest = slot;
     else this.#newest.newer = slot;
     this.#newest = slot;
-    this.#bytes += slot.payloadBytes;
+    this.#bytes += countedBytes(slot);
     while (this.#oldest !== undefined && (this.#bytes > this.#bytesMax || this.#bytesMax === 0)) {
       this.remove(this.#oldest);
     }
@@ -45,6 +56,6 @@ export class PayloadCache {
     slot.newer = undefined;
     slot.cached = false;
     slot.entry = undefined;
-    this.#bytes -= slot.payloadBytes;
+    this.#bytes -= countedBytes(slot);
   }
 }

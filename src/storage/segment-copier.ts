@@ -23,6 +23,7 @@ import {
   SAMPLE_SPACING_BYTES,
   type Segment,
   segmentPath,
+  WIDE_GAP_BYTES_MIN,
 } from './segment.js';
 import { decodeSnapshotPayload } from './snapshot-frame.js';
 import { attempt, errnoOf } from './storage-errors.js';
@@ -234,6 +235,9 @@ export class SegmentCopier {
     if (isDue || position > end) {
       const { maxTimestampMs } = part.segment;
       const sample = { index: header.index, position, offset: offset ?? 0, maxTimestampMs };
+      if (end > 0 && position - end >= WIDE_GAP_BYTES_MIN) {
+        part.samples.push(encodeSample({ ...sample, position: end }, group.log.seed));
+      }
       part.samples.push(encodeSample(sample, group.log.seed));
       part.unsampledBytes = 0;
     }

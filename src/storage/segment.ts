@@ -19,18 +19,21 @@
  *
  * A full file of the journal of which a group has a good part is a segment of it as it is: FIRST-NUMBER.log is another name
  * of that file. Frames of others stand between those of the group, so there is a sample of each entry that does not follow
- * the one before. Its frames have the seed of the file.
+ * the one before. Behind a wide gap an entry has two samples: the first has the byte at which the gap begins. The frames have the
+ * seed of the file.
  *
  * Only the checkpoint (checkpoint.ts) says how much of a file counts: what is behind that is the rest of an
  * attempt that was cut short, and gets overwritten.
  */
-import { crc32 } from './crc32.js';
+import { shortCrc32 } from './crc32.js';
 
 import { frameSeed } from './frame-seeds.js';
 import { asLogIndex, type GroupId, type LogIndex } from '../raft/types.js';
 
 /** A sample stands for at least this much of the .log. */
 export const SAMPLE_SPACING_BYTES = 4096;
+/** Frames of others that take this much are a wide gap: another read costs less than to read them along. */
+export const WIDE_GAP_BYTES_MIN = 131_072;
 export const SAMPLE_BYTES = 26;
 const SAMPLE_COVERED_BYTES = 22;
 /** Later times, and larger offsets, are stored as this one. */
@@ -109,14 +112,14 @@ export function encodeSample({ index, position, offset, maxTimestampMs }: Sample
   bytes.writeUInt32LE(position, 6);
   bytes.writeUIntLE(Math.min(offset, SAMPLE_NUMBER_MAX), 10, 6);
   bytes.writeUIntLE(Math.max(0, Math.min(maxTimestampMs, SAMPLE_NUMBER_MAX)), 16, 6);
-  bytes.writeUInt32LE(crc32(bytes.subarray(0, SAMPLE_COVERED_BYTES), seed), SAMPLE_COVERED_BYTES);
+  bytes.writeUInt32LE(shortCrc32(bytes, 0, SAMPLE_COVERED_BYTES, seed), SAMPLE_COVERED_BYTES);
   return bytes;
 }
 
 /** Reads the sample at byte `at`; undefined when it is damaged. */
 export function decodeSample(bytes: Buffer, at: number, seed: number): Sample | undefined {
   if (at < 0 || at + SAMPLE_BYTES > bytes.length) return undefined;
-  const crc = crc32(bytes.subarray(at, at + SAMPLE_COVERED_BYTES), seed);
+  const crc = shortCrc32(bytes, at, at + SAMPLE_COVERED_BYTES, seed);
   if (crc !== bytes.readUInt32LE(at + SAMPLE_COVERED_BYTES)) return undefined;
   return {
     index: bytes.readUIntLE(at, 6),
@@ -124,6 +127,19 @@ export function decodeSample(bytes: Buffer, at: number, seed: number): Sample | 
     offset: bytes.readUIntLE(at + 10, 6),
     maxTimestampMs: bytes.readUIntLE(at + 16, 6),
   };
+}
+
+/**
+ * Byte at which the next wide gap begins, from the `nth` sample on; `end` when none begins before that. Checks no sample: a
+ * damaged one costs another read.
+ */
+export function nextWideGap(samples: Buffer, nth: number, end: number): number {
+  for (let at = nth * SAMPLE_BYTES; at + 2 * SAMPLE_BYTES <= samples.length; at += SAMPLE_BYTES) {
+    const position = samples.readUInt32LE(at + 6);
+    if (position >= end) break;
+    if (samples.readUIntLE(at, 6) === samples.readUIntLE(at + SAMPLE_BYTES, 6)) return position;
+  }
+  return end;
 }
 
 /** Up to which entry the segments of a log were cleaned, all of them; 0 for none. */

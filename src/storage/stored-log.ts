@@ -21,6 +21,7 @@ import {
   type FramePlace,
   groupDirectory,
   indexPath,
+  nextWideGap,
   type Sample,
   SAMPLE_BYTES,
   SAMPLE_NUMBER_MAX,
@@ -150,7 +151,7 @@ export class StoredLog {
     return true;
   }
 
-  /** The entries that there are from `from` on, up to `to` or the end of a segment, as `GroupLog.entries` bounds them. */
+  /** The entries that there are from `from` on, up to `to` or the end of a segment, within `bytesMax`; more may fit. */
   *entries(from: LogIndex, to: LogIndex, bytesMax: number, cache: SampleCache): Reading<Stretch> {
     const segment = this.holding(from);
     invariant(segment !== undefined, 'what is read stands in a segment', { group: this.group, from });
@@ -165,8 +166,10 @@ export class StoredLog {
     let budget = bytesMax;
     let frameWanted = 0;
     while (index < end && !(isCleaned && position >= stop)) {
-      const wanted = Math.max(frameWanted, Math.min(READ_BYTES_MAX, Math.max(0, budget) + READ_SLACK_BYTES));
       const place = { index: asLogIndex(index), position };
+      // The next entry is probably as large as the last one.
+      if (budget < (found.at(-1)?.payload.length ?? -Infinity)) return { entries: found, next: place.index };
+      const wanted = Math.max(frameWanted, this.#worthReading(segment, samples, position, budget));
       const bytes = yield* this.#bytes(segment, place, Math.min(wanted, stop - position));
       let at = 0;
       while (index < end && at <= bytes.length && !(isCleaned && position + at >= stop)) {
@@ -209,6 +212,14 @@ export class StoredLog {
     const samples = yield* this.#samples(segment, cache);
     const { index } = this.#lastSample(segment, samples, (sample) => isNotBehind(sample, target));
     return asLogIndex(Math.min(Math.max(index, from), segment.last));
+  }
+
+  /** Bytes to read from `position` on for payloads of `budget` bytes. Of a wide gap only the first header, which shows that it is one. */
+  #worthReading(segment: Segment, samples: Buffer, position: number, budget: number): number {
+    const bytes = Math.min(READ_BYTES_MAX, Math.max(0, budget) + READ_SLACK_BYTES);
+    if (segment.journal === undefined) return bytes;
+    const nth = this.#countSamples(segment, samples, (sample) => sample.position <= position);
+    return Math.max(0, nextWideGap(samples, nth, position + bytes) - position) + FRAME_HEADER_BYTES;
   }
 
   *#bytes(segment: Segment, place: FramePlace, bytes: number): Reading<Buffer> {

@@ -19,10 +19,10 @@ async function someFile(): Promise<JournalFile> {
   };
 }
 
-async function slots(count: number): Promise<EntrySlot[]> {
+async function slots(count: number, sizeBytes = 10): Promise<EntrySlot[]> {
   const file = await someFile();
   return Array.from({ length: count }, (_, i) => {
-    const slot = EntrySlot.held(entry(i + 1, 1, new Uint8Array(10)));
+    const slot = EntrySlot.held(entry(i + 1, 1, new Uint8Array(sizeBytes)));
     slot.file = file;
     return slot;
   });
@@ -72,4 +72,13 @@ describe('the payload cache', () => {
       new PayloadCache(10).add(EntrySlot.held(entry(1, 1)));
     }).toThrow('only a written entry is evictable');
   });
+});
+
+it('keeps an eighth as many bytes of large payloads, and counts nothing once they have left', async () => {
+  const cache = new PayloadCache(16 * 65_536);
+  const all = await slots(3, 65_536);
+  for (const slot of all) cache.add(slot);
+  expect(heldIn(all)).toEqual([false, true, true]);
+  for (const slot of all) cache.remove(slot);
+  expect(cache.bytes).toBe(0);
 });
