@@ -82,3 +82,9 @@ export function splitAddress(value: string): { readonly host: string; readonly p
   const at = value.lastIndexOf(':');
   return { host: value.slice(0, at), port: Number(value.slice(at + 1)) };
 }
+
+/** HOST:PORT as node:net takes it: an IPv6 host without its brackets. */
+export function socketAddress(address: string): { readonly host: string; readonly port: number } {
+  const { host, port } = splitAddress(address);
+  return { host: host.replace(/^\[|\]$/g, ''), port };
+}

@@ -8,6 +8,7 @@ import { TLSSocket } from 'node:tls';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { userOfSocket } from '../security/identity.js';
 import type { Service } from '../service/service.js';
+import { lendChunks } from '../socket-reads.js';
 import { METADATA, PRODUCE } from './apis.js';
 import { ConnectionWrites } from './connection-writes.js';
 import { FrameReader } from './frame-reader.js';
@@ -91,7 +92,7 @@ export class Connection {
     };
     this.#client = client;
     socket.setNoDelay(true);
-    socket.on('data', (chunk: Buffer) => this.#take(chunk));
+    lendChunks(socket, (chunk) => this.#take(chunk));
     socket.on('drain', () => {
       this.activeMs = performance.now();
       writes.pace();
@@ -136,7 +137,12 @@ export class Connection {
 
   #take(chunk: Buffer): void {
     this.activeMs = performance.now();
-    this.#frames.take(chunk);
+    try {
+      this.#frames.take(chunk);
+    } catch (error) {
+      this.#refuse(error);
+      return;
+    }
     this.#next();
     this.#events.onHeld(this.#frames.heldBytes);
   }
@@ -160,12 +166,16 @@ export class Connection {
         this.#work(request);
       }
     } catch (error) {
-      if (!(error instanceof MalformedMessageError)) this.#events.onDefect(error);
-      // As in Kafka, there is no answer to what is not served.
-      this.destroy();
+      this.#refuse(error);
       return;
     }
     this.#socket.resume();
+  }
+
+  /** As in Kafka, there is no answer to what is not served. */
+  #refuse(error: unknown): void {
+    if (!(error instanceof MalformedMessageError)) this.#events.onDefect(error);
+    this.destroy();
   }
 
   #hasRoomFor({ served: { api } }: Request): boolean {
@@ -182,10 +192,9 @@ export class Connection {
     const { api, handle } = request.served;
     const answer: Answer = { key: api.key, isReady: false, pieces: [], delivered: undefined };
     this.#answers.push(answer);
-    if (api.key !== PRODUCE.key) this.#hurry = new AbortController();
+    if (api.key !== PRODUCE.key && this.#hurry.signal.aborted) this.#hurry = new AbortController();
     const { service, caller } = this.#client;
     const connection = this.#client;
-    const signals = { signal: this.#closed.signal, hurried: this.#hurry.signal };
     const message = messageOf(request);
     const context = {
       connection,
@@ -196,7 +205,8 @@ export class Connection {
       onDelivered: (listener: () => void) => {
         answer.delivered = listener;
       },
-      ...signals,
+      signal: this.#closed.signal,
+      hurried: this.#hurry.signal,
     };
     void (async () => {
       try {

@@ -17,6 +17,7 @@ import { serverOptions } from '../wire/channel-options.js';
 import type { ServiceHandlers } from './adapt.js';
 import { boundedService } from './bounded-request.js';
 import { onlyTrusted, readCertificatesOnce } from './caller.js';
+import { divert } from './direct/divert.js';
 import { boundHalfSent, type HalfSentLimits } from './half-sent.js';
 import { paceCalls } from './paced-calls.js';
 import {
@@ -66,6 +67,8 @@ export interface GrpcServer {
    * @throws BellwetherError ADDRESS_UNAVAILABLE - in use, not of this machine, or not an address.
    */
   bind(address: string): Promise<number>;
+  /** Hands the connections that begin with `opening` to `take`, unread, in place of grpc-js. Call it after `bind`. */
+  divert(opening: Buffer, take: (socket: Socket) => void): void;
   /** Registers what ends long-lived streams; `close` calls it, and nothing else ends them in time. */
   onClose(closer: () => void | Promise<void>): void;
   /**
@@ -114,6 +117,9 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
       if (options.unread !== undefined) warn(boundUnread(server, options.unread));
       if (callers === 'clients') warn(paceCalls(server));
       return port;
+    },
+    divert(opening, take) {
+      for (const each of http2ServersOf(server) ?? []) closers.push(divert(each, opening, take));
     },
     onClose(closer) {
       closers.push(closer);

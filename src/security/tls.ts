@@ -8,9 +8,15 @@
 
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { checkServerIdentity, type Server, type TlsOptions as ServerOptions } from 'node:tls';
+import {
+  checkServerIdentity,
+  connect,
+  type Server,
+  type TLSSocket,
+  type TlsOptions as ServerOptions,
+} from 'node:tls';
 import { type ChannelCredentials, type ChannelOptions, credentials, ServerCredentials } from '@grpc/grpc-js';
-import { splitAddress } from '../config.js';
+import { socketAddress } from '../config.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { HANDSHAKE_MS_MAX, Handshakes, type OnPlaintext } from './handshakes.js';
 import { readTlsFiles, type TlsFiles, type TlsSet } from './tls-files.js';
@@ -155,7 +161,7 @@ export class Tls {
 
   /** To dial the broker at HOST:PORT, whose certificate must name that host. */
   dial(address: string): Dial {
-    const host = splitAddress(address).host.replace(/^\[|\]$/g, '');
+    const { host } = socketAddress(address);
     const context = this.#set.brokerContext;
     if (isIP(host) === 0) return { credentials: credentials.createFromSecureContext(context), options: {} };
     // The name that a client asks for at the begin of a handshake cannot be an IP address, so it is another one.
@@ -165,6 +171,19 @@ export class Tls {
       }),
       options: { 'grpc.ssl_target_name_override': 'broker' },
     };
+  }
+
+  /** As `dial`, for HTTP/2 without grpc-js. */
+  connect(address: string): TLSSocket {
+    const { host, port } = socketAddress(address);
+    return connect({
+      host,
+      port,
+      secureContext: this.#set.brokerContext,
+      rejectUnauthorized: true,
+      ALPNProtocols: ['h2'],
+      ...(isIP(host) === 0 && { servername: host }),
+    });
   }
 
   #lookLater(): void {

@@ -67,7 +67,7 @@ function judged(certificate: X509Certificate): Pick<CertificateCheck, 'ok' | 'me
 async function ask(tls: Tls, certificate: X509Certificate, address: string): Promise<CertificateCheck> {
   const { credentials, options } = tls.dial(address);
   const client = new RaftServiceClient(address, credentials, {
-    ...peerChannelOptions('heartbeat'),
+    ...peerChannelOptions(),
     ...options,
   });
   const [brokerId = ''] = brokersOf(certificate.toLegacyObject());

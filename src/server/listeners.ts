@@ -18,6 +18,7 @@ import { LIMITS } from '../broker/limits.js';
 import { isLoopback, splitAddress } from '../config.js';
 import { KafkaServer } from '../kafka/kafka-server.js';
 import type { AdapterOptions } from '../rpc/adapt.js';
+import { APPEND_OPENING } from '../rpc/direct/frames.js';
 import { createGrpcServer, type GrpcServer } from '../rpc/grpc-server.js';
 import { adminHandlers } from '../rpc/handlers/admin.js';
 import { LOG_SERVICE, logHandlers } from '../rpc/handlers/log.js';
@@ -142,11 +143,12 @@ async function bound(server: GrpcServer, address: string, closers: Closers): Pro
 /** Other brokers also call what clients do, for whoever looks at their console. */
 export function servePeers(
   { server }: Listener,
-  { handlers }: PeerService,
+  peers: PeerService,
   service: Service,
   options: AdapterOptions,
 ): void {
-  server.addService<RaftServiceServer>(RAFT_SERVICE, handlers);
+  server.addService<RaftServiceServer>(RAFT_SERVICE, peers.handlers);
+  server.divert(APPEND_OPENING, (socket) => peers.serveDirect(socket));
   addServices(server, service, options);
 }
 

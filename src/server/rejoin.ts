@@ -90,10 +90,7 @@ class ClusterFromOutside {
     this.#peers = new Map(
       others.map(([id, address]) => {
         const { credentials, options } = dialWith(tls, address);
-        return [
-          id,
-          new RaftServiceClient(address, credentials, { ...peerChannelOptions('heartbeat'), ...options }),
-        ];
+        return [id, new RaftServiceClient(address, credentials, { ...peerChannelOptions(), ...options })];
       }),
     );
   }

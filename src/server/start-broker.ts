@@ -13,7 +13,7 @@ import type { OutsideAddresses } from '../broker/peer-port.js';
 import { PeerHandler } from '../broker/peer-handler.js';
 import { register } from '../broker/registration.js';
 import type { BrokerConfig } from '../broker-config.js';
-import { splitAddress } from '../config.js';
+import { socketAddress } from '../config.js';
 import type { BellwetherError } from '../errors/bellwether-error.js';
 import { BrokerMetrics } from '../metrics/broker-metrics.js';
 import { PeerService } from '../rpc/peers/peer-service.js';
@@ -286,7 +286,7 @@ async function takePart(broker: Broker, service: Service, { kafka, outside }: Ad
 function hostsOf(peerAddresses: ReadonlyMap<string, string>, { cluster }: Broker): ReadonlySet<string> {
   const registered = [...cluster.state.brokers.values()].map(({ peerAddress }) => peerAddress);
   const known = [...peerAddresses.values(), ...registered].filter((at) => at !== '');
-  return new Set(known.map((at) => splitAddress(at).host.replace(/^\[|\]$/g, '')));
+  return new Set(known.map((at) => socketAddress(at).host));
 }
 
 function brokerOptions(

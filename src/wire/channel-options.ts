@@ -8,17 +8,10 @@ import type { ChannelOptions, ServerOptions } from '@grpc/grpc-js';
 const CLIENT_MESSAGE_BYTES_MAX = 8 * 1024 * 1024;
 
 /** Largest message brokers accept from each other, in bytes: many groups share one message. */
-const PEER_MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
+export const PEER_MESSAGE_BYTES_MAX = 16 * 1024 * 1024;
 
 /** HTTP/2 receive window of a stream and of its connection, in bytes; HTTP/2's own is 65,535. */
 const FLOW_CONTROL_WINDOW_BYTES = 4 * 1024 * 1024;
-
-/**
- * What a connection between two brokers is for.
- * - `heartbeat`: liveness only, so that its loss means the peer's loss and nothing queues before it.
- * - `raft`: votes, entries and forwarded requests.
- */
-export type PeerPurpose = 'heartbeat' | 'raft';
 
 /** What every channel shares. */
 const COMMON: ChannelOptions = {
@@ -48,15 +41,14 @@ export function clientChannelOptions(): ChannelOptions {
   };
 }
 
-/** Options of a channel from one broker to another. */
-export function peerChannelOptions(purpose: PeerPurpose): ChannelOptions {
+/** Options of a channel from one broker to another: heartbeats, votes and forwarded requests. */
+export function peerChannelOptions(): ChannelOptions {
   return {
     ...COMMON,
     'grpc.max_receive_message_length': PEER_MESSAGE_BYTES_MAX,
-    ...(purpose === 'raft' && { 'grpc-node.flow_control_window': FLOW_CONTROL_WINDOW_BYTES }),
     'grpc.initial_reconnect_backoff_ms': 20, // ms: a restarted broker is found again at once
     'grpc.max_reconnect_backoff_ms': 500, // ms
-    'grpc.keepalive_time_ms': 1000, // ms; heartbeats are faster, this guards the other connection
+    'grpc.keepalive_time_ms': 1000, // ms; heartbeats notice silence sooner, this ends the connection
     'grpc.keepalive_timeout_ms': 2000, // ms
     'grpc.keepalive_permit_without_calls': 1,
     'grpc.client_idle_timeout_ms': 2_147_483_647, // ms, the greatest timer: a quiet peer stays connected

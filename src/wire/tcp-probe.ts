@@ -4,7 +4,7 @@
  */
 
 import { connect } from 'node:net';
-import { splitAddress } from '../config.js';
+import { socketAddress } from '../config.js';
 
 export type ProbeResult = 'refused' | 'answered' | 'silent';
 
@@ -15,8 +15,7 @@ export type ProbeResult = 'refused' | 'answered' | 'silent';
  * @param timeoutMs After this long without a word the address counts as silent.
  */
 export function probe(address: string, timeoutMs: number, told: (result: ProbeResult) => void): () => void {
-  const { host, port } = splitAddress(address);
-  const socket = connect({ host: host.replace(/^\[|\]$/g, ''), port });
+  const socket = connect(socketAddress(address));
   let open = true;
   const end = (): void => {
     open = false;

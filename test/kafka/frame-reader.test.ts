@@ -22,6 +22,8 @@ it('gives the same messages however their bytes are cut', () => {
         for (let at = 0, nth = 0; at < bytes.length; nth++) {
           const end = at + 1 + (cuts[nth % cuts.length] ?? 0);
           reader.take(bytes.subarray(at, end));
+          // A chunk is only lent.
+          bytes.subarray(at, end).fill(0);
           at = end;
           for (let first = reader.first; first !== undefined; first = reader.first) {
             read.push(first.toString('hex'));
@@ -42,6 +44,5 @@ it.each([
   ['a message without a header', frame(Buffer.alloc(7))],
 ])('refuses %s by its first four bytes', (_, bytes) => {
   const reader = new FrameReader();
-  reader.take(bytes.subarray(0, 4));
-  expect(() => reader.first).toThrow(MalformedMessageError);
+  expect(() => reader.take(bytes.subarray(0, 4))).toThrow(MalformedMessageError);
 });

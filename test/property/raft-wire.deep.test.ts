@@ -65,7 +65,7 @@ const mutation = fc.record({ at: fc.nat(1_000_000), byte: fc.nat(255), cut: fc.n
 
 function encoded(all: readonly InGroup<Replication>[]): Uint8Array {
   const request = { sender: undefined, ...replicationToWire(all), announcements: [] };
-  const bytes = Uint8Array.from(encodeAppendEntries(request));
+  const bytes = Uint8Array.from(Buffer.concat(encodeAppendEntries(request)));
   const generated = AppendEntriesRequest.encode(request).finish();
   expect(AppendEntriesRequest.decode(bytes)).toEqual(AppendEntriesRequest.decode(generated));
   return bytes;

@@ -27,7 +27,9 @@ async function shared() {
     onDurable: () => undefined,
     onFailed: () => undefined,
     mayKeepFiles: () => true,
-    mend: async (_, { segment }) => void (await log.repair?.samples(segment, segment.first)),
+    mend: async (_, { segment }) => {
+      await log.repair?.samples(segment, segment.first);
+    },
   });
   for (let at = 0; at < ENTRIES.length; at += 2) {
     for (const writer of writers) {

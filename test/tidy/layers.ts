@@ -98,6 +98,7 @@ const ANYWHERE = [
   'src/invariant.ts',
   'src/limits.ts',
   'src/listen.ts',
+  'src/socket-reads.ts',
   'src/crc32c.ts',
   'src/native-crc.ts',
   'src/broker-config.ts',
@@ -110,6 +111,7 @@ const ANYWHERE = [
 const ROOT_PACKAGES: Readonly<Record<string, readonly string[]>> = {
   'src/broker-config.ts': ['zod'],
   'src/listen.ts': ['node:net'],
+  'src/socket-reads.ts': ['node:net', 'node:tls'],
   // The one native package, which may be missing.
   'src/native-crc.ts': ['node:module', '@node-rs/crc32'],
   'src/version.ts': ['node:fs'],

@@ -4,11 +4,7 @@ import { clientChannelOptions, peerChannelOptions, serverOptions } from '../../s
 
 describe('channel options', () => {
   it('no channel retries by itself, nor goes through a proxy, nor shares a connection', () => {
-    for (const options of [
-      clientChannelOptions(),
-      peerChannelOptions('raft'),
-      peerChannelOptions('heartbeat'),
-    ]) {
+    for (const options of [clientChannelOptions(), peerChannelOptions()]) {
       expect(options).toMatchObject({
         'grpc.enable_retries': 0,
         'grpc.enable_http_proxy': 0,
@@ -20,7 +16,7 @@ describe('channel options', () => {
 
   it('brokers accept from each other what they may send, and from clients what these may', () => {
     const limit = 'grpc.max_receive_message_length';
-    expect(serverOptions('peer')[limit]).toBe(peerChannelOptions('raft')[limit]);
+    expect(serverOptions('peer')[limit]).toBe(peerChannelOptions()[limit]);
     expect(serverOptions()[limit]).toBe(clientChannelOptions()[limit]);
   });
 

@@ -1,6 +1,6 @@
 /**
- * What a leader sends to a follower, as every record passes here once for each follower. Encoded with one copy of each
- * payload: ts-proto copies them four times, into a buffer that doubles, into the message around, out of it, and into a
+ * What a leader sends to a follower, as every record passes here once for each follower. Encoded without a copy of large
+ * payloads: ts-proto copies them four times, into a buffer that doubles, into the message around, out of it, and into a
  * Buffer. Decoded without ts-proto's detour of each index through BigInt (wire/proto-reader.ts).
  *
  * The same messages as ts-proto's both ways; property tests hold that.
@@ -30,21 +30,40 @@ const ENTRY_TAG = { TERM: 0x08, KIND: 0x10, PAYLOAD: 0x1a } as const;
 
 const NOTHING = new Uint8Array(0);
 
-export function encodeAppendEntries(request: AppendEntriesRequest): Buffer {
+/** A smaller payload is copied, which costs less than a piece of its own. */
+const PIECE_BYTES_MIN = 4_096;
+
+/** @returns The message in pieces, among them its large payloads themselves */
+export function encodeAppendEntries(request: AppendEntriesRequest): Uint8Array[] {
   const others = encodeOthers(request);
   const sizes = request.appends.map(appendSize);
   let size = others.length;
   for (const appendBytes of sizes) size += 1 + varintSize(appendBytes) + appendBytes;
+  for (const { entries } of request.appends) {
+    for (const { payload } of entries) if (payload.length >= PIECE_BYTES_MIN) size -= payload.length;
+  }
   const bytes = Buffer.allocUnsafe(size);
   bytes.set(others);
+  const pieces: Uint8Array[] = [];
+  let pieceStart = 0;
   let at = others.length;
   request.appends.forEach((append, i) => {
-    bytes[at] = APPENDS_TAG;
-    at = writeVarint(bytes, at + 1, sizes[i] ?? 0);
-    at = writeAppend(bytes, at, append);
+    at = writeAppendHead(bytes, at, append, sizes[i] ?? 0);
+    for (const entry of append.entries) {
+      at = writeEntryHead(bytes, at, entry);
+      if (entry.payload.length >= PIECE_BYTES_MIN) {
+        pieces.push(bytes.subarray(pieceStart, at), entry.payload);
+        pieceStart = at;
+      } else {
+        bytes.set(entry.payload, at);
+        at += entry.payload.length;
+      }
+    }
+    at = writeNumberField(bytes, at, APPEND_TAG.READ_ROUND, append.readRound);
   });
   invariant(at === size, 'an append has the size that was computed', { at, size });
-  return bytes;
+  if (pieceStart < size) pieces.push(pieceStart === 0 ? bytes : bytes.subarray(pieceStart));
+  return pieces;
 }
 
 /** All fields but the appends; most messages have none. */
@@ -73,27 +92,26 @@ function entrySize({ term, kind, payload }: Entry): number {
   return payload.length === 0 ? numbers : numbers + 1 + varintSize(payload.length) + payload.length;
 }
 
-function writeAppend(bytes: Uint8Array, start: number, append: GroupAppend): number {
-  let at = writeNumberField(bytes, start, APPEND_TAG.GROUP_ID, append.groupId);
+/** Writes what stands before the entries. */
+function writeAppendHead(bytes: Uint8Array, start: number, append: GroupAppend, size: number): number {
+  bytes[start] = APPENDS_TAG;
+  let at = writeVarint(bytes, start + 1, size);
+  at = writeNumberField(bytes, at, APPEND_TAG.GROUP_ID, append.groupId);
   at = writeNumberField(bytes, at, APPEND_TAG.TERM, append.term);
   at = writeNumberField(bytes, at, APPEND_TAG.PREV_LOG_INDEX, append.prevLogIndex);
   at = writeNumberField(bytes, at, APPEND_TAG.PREV_LOG_TERM, append.prevLogTerm);
-  at = writeNumberField(bytes, at, APPEND_TAG.LEADER_COMMIT, append.leaderCommit);
-  for (const entry of append.entries) {
-    bytes[at] = APPEND_TAG.ENTRIES;
-    at = writeEntry(bytes, writeVarint(bytes, at + 1, entrySize(entry)), entry);
-  }
-  return writeNumberField(bytes, at, APPEND_TAG.READ_ROUND, append.readRound);
+  return writeNumberField(bytes, at, APPEND_TAG.LEADER_COMMIT, append.leaderCommit);
 }
 
-function writeEntry(bytes: Uint8Array, start: number, { term, kind, payload }: Entry): number {
-  let at = writeNumberField(bytes, start, ENTRY_TAG.TERM, term);
-  at = writeNumberField(bytes, at, ENTRY_TAG.KIND, kind);
-  if (payload.length === 0) return at;
+/** Writes what stands before the bytes of the payload. */
+function writeEntryHead(bytes: Uint8Array, start: number, entry: Entry): number {
+  bytes[start] = APPEND_TAG.ENTRIES;
+  let at = writeVarint(bytes, start + 1, entrySize(entry));
+  at = writeNumberField(bytes, at, ENTRY_TAG.TERM, entry.term);
+  at = writeNumberField(bytes, at, ENTRY_TAG.KIND, entry.kind);
+  if (entry.payload.length === 0) return at;
   bytes[at] = ENTRY_TAG.PAYLOAD;
-  at = writeVarint(bytes, at + 1, payload.length);
-  bytes.set(payload, at);
-  return at + payload.length;
+  return writeVarint(bytes, at + 1, entry.payload.length);
 }
 
 /** @throws what the generated decoder throws for bytes that are no such message */

@@ -1,14 +1,12 @@
 /** Both streams to one peer, each on its own connection: entries on one; heartbeats and votes on the other. */
 
-import { Metadata } from '@grpc/grpc-js';
-import {
-  type AppendEntriesRequest,
-  type AppendEntriesResponse,
-  type HeartbeatRequest,
-  type HeartbeatResponse,
-  type RaftServiceClient,
-  RaftServiceService,
-  type Sender,
+import type {
+  AppendEntriesRequest,
+  AppendEntriesResponse,
+  HeartbeatRequest,
+  HeartbeatResponse,
+  RaftServiceClient,
+  Sender,
 } from '../../../gen/bellwether/raft/v1/raft_service.js';
 import { LIMITS } from '../../broker/limits.js';
 import type { InGroup, LeaderAnnouncement, PeerEvents } from '../../broker/peer-port.js';
@@ -16,18 +14,11 @@ import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Replication } from '../../raft/messages.js';
 import type { BrokerId } from '../../raft/types.js';
 import type { Tls } from '../../security/tls.js';
-import { peerChannelOptions } from '../../wire/channel-options.js';
-import { encodeAppendEntries } from './append-codec.js';
-import { decodeAppendReplies } from './append-reply-codec.js';
+import { type AppendCall, dialAppends } from './append-call.js';
 import { announcementToWire, identityOf, senderOf } from './convert-raft.js';
 import { repliesFromWire, replicationToWire } from './convert-snapshot.js';
+import { HeartbeatCall } from './heartbeat-call.js';
 import { PeerStream } from './peer-stream.js';
-
-/** Bytes of a group's append on the wire without its payloads, of a chunk's envelope, and so on; estimates. */
-const APPEND_BYTES = 64;
-const SNAPSHOT_BYTES = 512;
-const ANNOUNCEMENT_BYTES = 160;
-const HEARTBEAT_BYTES = 32;
 
 /** What OpenSSL, Node and other brokers write where two do not trust each other, or only one speaks TLS. */
 const TLS_PROBLEM = /certificate|SSL routines/;
@@ -44,8 +35,8 @@ export class PeerLink {
   readonly #events: PeerEvents;
   #addresses: readonly string[];
   #warnedMs = -Infinity;
-  readonly #data: PeerStream<AppendEntriesRequest, AppendEntriesResponse>;
-  readonly #heartbeats: PeerStream<HeartbeatRequest, HeartbeatResponse>;
+  readonly #data: PeerStream<AppendEntriesRequest, AppendEntriesResponse, AppendCall>;
+  readonly #heartbeats: PeerStream<HeartbeatRequest, HeartbeatResponse, HeartbeatCall>;
 
   constructor(
     peer: BrokerId,
@@ -65,16 +56,16 @@ export class PeerLink {
       const isAnotherBroker = error.metadata['meant'] !== undefined && this.#addresses.length > 1;
       if (!isAnotherBroker) events.refusedByPeer(peer, error);
     };
-    this.#data = new PeerStream<AppendEntriesRequest, AppendEntriesResponse>({
+    this.#data = new PeerStream({
       addresses,
-      channelOptions: peerChannelOptions('raft'),
       tls,
-      bufferBytesMax: LIMITS.peerBufferBytesMax,
-      open: (client) => {
-        const { path } = RaftServiceService.appendEntries;
-        return client.makeBidiStreamRequest(path, encodeAppendEntries, decodeAppendReplies, new Metadata());
-      },
-      hello: () => ({ sender: this.#sender, appends: [], announcements: [], snapshots: [] }),
+      dial: dialAppends,
+      hello: (): AppendEntriesRequest => ({
+        sender: this.#sender,
+        appends: [],
+        announcements: [],
+        snapshots: [],
+      }),
       admits: ({ sender }) => this.#isPeer(sender),
       onOpened: () => {
         events.dataStreamOpened(peer);
@@ -85,15 +76,12 @@ export class PeerLink {
       onClosed: () => {
         events.dataStreamClosed(peer);
       },
-      onRefused,
     });
-    this.#heartbeats = new PeerStream<HeartbeatRequest, HeartbeatResponse>({
+    this.#heartbeats = new PeerStream({
       addresses,
-      channelOptions: peerChannelOptions('heartbeat'),
       tls,
-      bufferBytesMax: LIMITS.peerBufferBytesMax,
-      open: (client) => client.heartbeat(),
-      hello: () => ({ sender: this.#sender, sequence: 0 }),
+      dial: (address, security) => new HeartbeatCall(address, security),
+      hello: (): HeartbeatRequest => ({ sender: this.#sender, sequence: 0 }),
       admits: ({ sender }) => this.#isPeer(sender),
       onOpened: () => {
         events.heartbeatStreamOpened(peer);
@@ -118,7 +106,7 @@ export class PeerLink {
 
   /** What waits for the peer to take it. */
   get queuedBytes(): number {
-    return this.#data.bufferedBytes + this.#heartbeats.bufferedBytes;
+    return (this.#data.call?.bufferedBytes ?? 0) + (this.#heartbeats.call?.bufferedBytes ?? 0);
   }
 
   start(): void {
@@ -145,30 +133,25 @@ export class PeerLink {
   }
 
   sendAppends(appends: readonly InGroup<Replication>[], announcements: readonly LeaderAnnouncement[]): void {
-    let sizeBytes = announcements.length * ANNOUNCEMENT_BYTES;
-    for (const { message } of appends) sizeBytes += wireBytes(message);
-    this.#data.send(
-      {
-        sender: undefined,
-        ...replicationToWire(appends),
-        announcements: announcements.map(announcementToWire),
-      },
-      sizeBytes,
-    );
+    this.#data.call?.send({
+      sender: undefined,
+      ...replicationToWire(appends),
+      announcements: announcements.map(announcementToWire),
+    });
   }
 
   sendHeartbeat(sequence: number): void {
-    this.#heartbeats.send({ sender: undefined, sequence }, HEARTBEAT_BYTES);
+    this.#heartbeats.call?.send({ sender: undefined, sequence });
   }
 
   /** The connection of `spent`, a client for unary calls, can carry no more of them. */
   renewClient(spent: RaftServiceClient): void {
-    this.#heartbeats.renewClient(spent);
+    this.#heartbeats.call?.renewClient(spent);
   }
 
   /** For unary calls. @throws BellwetherError CONNECTION_FAILED while the link is down. */
   get client(): RaftServiceClient {
-    const { client } = this.#heartbeats;
+    const client = this.#heartbeats.call?.client;
     if (client !== undefined) return client;
     throw notConnected(this.#peer);
   }
@@ -207,9 +190,4 @@ export function notConnected(peer: BrokerId): BellwetherError {
   return new BellwetherError('CONNECTION_FAILED', `broker ${peer} is not connected`, {
     metadata: { broker: peer },
   });
-}
-
-function wireBytes(message: Replication): number {
-  if (message.kind === 'installSnapshot') return SNAPSHOT_BYTES + message.chunk.length;
-  return message.entries.reduce((sum, entry) => sum + APPEND_BYTES + entry.payload.length, APPEND_BYTES);
 }

@@ -1,5 +1,7 @@
 /** The peer listener's side of bellwether.raft.v1: checks the sender, converts, and hands over. */
 
+import type { Socket } from 'node:net';
+import { type PeerCertificate, TLSSocket } from 'node:tls';
 import {
   type AppendEntriesRequest,
   type AppendEntriesResponse,
@@ -16,8 +18,8 @@ import type { ReplicationReply } from '../../raft/messages.js';
 import { asGroupId, asTerm, type BrokerId } from '../../raft/types.js';
 import { brokerProblem } from '../../security/identity.js';
 import { adaptBidi, type BidiStream } from '../adapt-bidi.js';
-import { adaptUnary, type OnDefect, type ServiceHandlers } from '../adapt.js';
-import type { GrpcCaller } from '../caller.js';
+import { adaptUnary, type OnDefect, type ServiceHandlers, toClientError } from '../adapt.js';
+import { acceptAppends } from './append-call.js';
 import { decodeAppendEntries } from './append-codec.js';
 import { encodeAppendReplies } from './append-reply-codec.js';
 import {
@@ -47,11 +49,24 @@ export const RAFT_SERVICE = {
   },
 };
 
-type AppendStream = BidiStream<AppendEntriesRequest, AppendEntriesResponse>;
 type HeartbeatStream = BidiStream<HeartbeatRequest, HeartbeatResponse>;
 
 interface Closable {
   close(error?: BellwetherError): void;
+}
+
+/** Direct, or of grpc-js where the peer is of the first release or behind a proxy of HTTP/2. */
+interface AppendStream extends Closable {
+  onMessage(listener: (message: AppendEntriesRequest) => void): void;
+  onClosed(listener: () => void): void;
+  send(message: AppendEntriesResponse, sizeBytes: number): void;
+  pause(): void;
+  resume(): void;
+}
+
+interface PeerCaller {
+  /** What it has shown, where that is trusted. */
+  readonly certificate?: PeerCertificate;
 }
 
 export interface PeerServiceOptions {
@@ -86,8 +101,8 @@ export class PeerService {
         const replies = await events.votesRequested(from, requests);
         return { votes: replies.map(voteReplyToWire) };
       }, unary),
-      appendEntries: adaptBidi((stream: AppendStream) => {
-        this.#serveAppends(stream);
+      appendEntries: adaptBidi((stream: BidiStream<AppendEntriesRequest, AppendEntriesResponse>) => {
+        this.#serveAppends(stream, stream.caller);
       }, bidi),
       timeoutNow: adaptUnary(({ sender, groups }, caller) => {
         const from = this.#admit(sender, caller);
@@ -136,6 +151,15 @@ export class PeerService {
     };
   }
 
+  /** Serves a connection that begins with `APPEND_OPENING`. With TLS its certificate must be trusted. */
+  serveDirect(socket: Socket): void {
+    const stream = acceptAppends(socket, (error) => toClientError(error, this.#options.onDefect));
+    this.#serveAppends(
+      stream,
+      socket instanceof TLSSocket ? { certificate: socket.getPeerCertificate() } : {},
+    );
+  }
+
   /** Sends replies on the stream that the peer opened; without one they are lost, as on a cut link. */
   sendAppendReplies(to: BrokerId, replies: readonly InGroup<ReplicationReply>[]): void {
     this.#appendStreams.get(to)?.send(repliesToWire(replies), replies.length * REPLY_BYTES);
@@ -154,7 +178,7 @@ export class PeerService {
     for (const [stream, from] of [...this.#streams]) if (from === peer) stream.close(ended);
   }
 
-  #admit(sender: Sender | undefined, { certificate }: GrpcCaller): BrokerId {
+  #admit(sender: Sender | undefined, { certificate }: PeerCaller): BrokerId {
     const { events, onHeard, hosts } = this.#options;
     const claimed = sender?.brokerId ?? '';
     const problem = certificate && brokerProblem(certificate, claimed, hosts());
@@ -165,7 +189,7 @@ export class PeerService {
     return peer.broker;
   }
 
-  #serveAppends(stream: AppendStream): void {
+  #serveAppends(stream: AppendStream, caller: PeerCaller): void {
     const { events } = this.#options;
     const self = events.identity.broker;
     let from: BrokerId | undefined;
@@ -174,7 +198,7 @@ export class PeerService {
     });
     stream.onMessage(({ sender, announcements, ...replication }) => {
       if (from === undefined) {
-        from = this.#admit(sender, stream.caller);
+        from = this.#admit(sender, caller);
         this.#streams.set(stream, from);
         this.#appendStreams.get(from)?.close(superseded());
         this.#appendStreams.set(from, stream);

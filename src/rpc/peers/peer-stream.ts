@@ -1,6 +1,6 @@
 /**
  * One stream to one peer, on a connection of its own, opened again whenever it breaks. The stream is the
- * connection-loss detector: grpc-js ends it within milliseconds of a closed socket. A connection that breaks
+ * connection-loss detector: it ends within milliseconds of a closed socket. A connection that breaks
  * is no word of the process behind it: whoever was told of every reset would elect for nothing. So the loss
  * is told once a new connection is refused, which takes less than a millisecond where the process is gone;
  * a stream that stands again within its grace was never lost.
@@ -9,13 +9,10 @@
  * neither a stale address in the metadata nor a stale one in the flags locks a broker out.
  */
 
-import type { ClientDuplexStream } from '@grpc/grpc-js';
-import { RaftServiceClient } from '../../../gen/bellwether/raft/v1/raft_service.js';
-import type { ChannelOptions } from '@grpc/grpc-js';
 import { LIMITS } from '../../broker/limits.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import { invariant } from '../../invariant.js';
-import { dialWith, type Tls } from '../../security/tls.js';
+import type { Tls } from '../../security/tls.js';
 import { fromServiceError } from '../../wire/status.js';
 import { probe } from '../../wire/tcp-probe.js';
 
@@ -39,14 +36,23 @@ const REDIAL_FACTOR = 1.6;
 const DIAL_TIMEOUT_MS_MIN = 1_000;
 const DIAL_TIMEOUT_MS_MAX = 8_000;
 
-export interface PeerStreamOptions<Req, Res> {
+/** One attempt: a bidirectional call with its connection. */
+export interface PeerCall<Req, Res> {
+  /** What was given to `send` and has not left yet. The call closes when that passes its bound. */
+  readonly bufferedBytes: number;
+  onMessage(listener: (message: Res) => void): void;
+  /** The listener may be called more than once, and is called after `close` too. */
+  onClosed(listener: (error?: BellwetherError) => void): void;
+  send(message: Req): void;
+  close(): void;
+}
+
+export interface PeerStreamOptions<Req, Res, Call> {
   /** HOST:PORT; at least one. */
   readonly addresses: readonly string[];
-  readonly channelOptions: ChannelOptions;
   /** Left out: without TLS. */
   readonly tls?: Tls | undefined;
-  /** Opens the call and names its sender. */
-  readonly open: (client: RaftServiceClient) => ClientDuplexStream<Req, Res>;
+  readonly dial: (address: string, tls: Tls | undefined) => Call;
   /** The first message: introduces this broker. */
   readonly hello: () => Req;
   /** Whether it is the peer that answers. Another broker at its address counts as none. */
@@ -59,9 +65,7 @@ export interface PeerStreamOptions<Req, Res> {
   /** The open stream broke, or one of the two above threw, and it could not be opened again at once. */
   readonly onClosed: (error: BellwetherError | undefined) => void;
   /** An attempt failed before the stream was open. */
-  readonly onRefused: (error: BellwetherError) => void;
-  /** Bytes that may wait to be sent before the link counts as stuck. */
-  readonly bufferBytesMax: number;
+  readonly onRefused?: (error: BellwetherError) => void;
 }
 
 type Phase = 'idle' | 'dialling' | 'open' | 'probing' | 'waiting' | 'closed';
@@ -72,38 +76,29 @@ interface Doubt {
   readonly grace: NodeJS.Timeout;
 }
 
-export class PeerStream<Req, Res> {
-  readonly #options: PeerStreamOptions<Req, Res>;
+export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
+  readonly #options: PeerStreamOptions<Req, Res, Call>;
   #addresses: readonly string[];
   /** Which of them is tried, modulo their number. */
   #candidate = 0;
   #phase: Phase = 'idle';
-  #client: RaftServiceClient | undefined;
-  /** For unary calls, once the connection of the stream can carry no more. */
-  #otherClient: RaftServiceClient | undefined;
-  #call: ClientDuplexStream<Req, Res> | undefined;
+  #call: Call | undefined;
   #redialMs = REDIAL_MS_MIN;
   #dialTimeoutMs = DIAL_TIMEOUT_MS_MIN;
   #timer: NodeJS.Timeout | undefined;
-  #bufferedBytes = 0;
   #doubt: Doubt | undefined;
   /** When the last grace began. */
   #graceMs = -Infinity;
   #endProbe = (): void => undefined;
 
-  constructor(options: PeerStreamOptions<Req, Res>) {
+  constructor(options: PeerStreamOptions<Req, Res, Call>) {
     this.#options = options;
     this.#addresses = options.addresses;
   }
 
-  /** The client of the open connection, for unary calls beside the stream. */
-  get client(): RaftServiceClient | undefined {
-    return this.#phase === 'open' ? (this.#otherClient ?? this.#client) : undefined;
-  }
-
-  /** What was given to `send` and has not left yet. */
-  get bufferedBytes(): number {
-    return this.#bufferedBytes;
+  /** Undefined while the stream is not open. */
+  get call(): Call | undefined {
+    return this.#phase === 'open' ? this.#call : undefined;
   }
 
   start(): void {
@@ -117,32 +112,10 @@ export class PeerStream<Req, Res> {
     this.#candidate = Math.max(0, addresses.indexOf(current));
   }
 
-  /** Has the unary calls go on on another connection than that of `spent`; the stream stays on the one that it has. */
-  renewClient(spent: RaftServiceClient): void {
-    if (this.client !== spent) return;
-    this.#otherClient?.close();
-    this.#otherClient = this.#phase === 'open' ? this.#newClient() : undefined;
-  }
-
   /** Tries at once instead of at the end of the pause, and again soon: the peer has just been heard. */
   kick(): void {
     this.#redialMs = REDIAL_MS_MIN;
     if (this.#phase === 'waiting' || this.#phase === 'probing') this.#dial();
-  }
-
-  /** Sends a message of about `sizeBytes`; false when the stream is not open. */
-  send(message: Req, sizeBytes: number): boolean {
-    const call = this.#call;
-    if (this.#phase !== 'open' || call === undefined) return false;
-    if (this.#bufferedBytes + sizeBytes > this.#options.bufferBytesMax) {
-      call.cancel();
-      return false;
-    }
-    this.#bufferedBytes += sizeBytes;
-    call.write(message, () => {
-      if (this.#call === call) this.#bufferedBytes -= sizeBytes;
-    });
-    return true;
   }
 
   close(): void {
@@ -150,65 +123,42 @@ export class PeerStream<Req, Res> {
     clearTimeout(this.#timer);
     clearTimeout(this.#doubt?.grace);
     this.#endProbe();
-    this.#call?.cancel();
-    this.#client?.close();
-    this.#otherClient?.close();
-  }
-
-  #newClient(): RaftServiceClient {
-    const { tls } = this.#options;
-    // While a cluster moves to TLS, every other round of its addresses is tried without.
-    const round = Math.floor(this.#candidate / this.#addresses.length);
-    const isPlain = tls?.allowsPlaintext === true && round % 2 === 1;
-    const { credentials, options } = dialWith(isPlain ? undefined : tls, this.#address);
-    return new RaftServiceClient(this.#address, credentials, { ...this.#options.channelOptions, ...options });
+    this.#call?.close();
   }
 
   #dial(): void {
     clearTimeout(this.#timer);
     this.#endProbe();
-    const { open, hello } = this.#options;
+    const { dial, hello, tls } = this.#options;
     this.#phase = 'dialling';
-    this.#bufferedBytes = 0;
-    // A new client for each attempt: grpc-js would put its own back-off on top of ours.
-    const client = this.#newClient();
-    this.#otherClient?.close();
-    this.#otherClient = undefined;
-    const call = open(client);
-    this.#client = client;
+    // While a cluster moves to TLS, every other round of its addresses is tried without.
+    const round = Math.floor(this.#candidate / this.#addresses.length);
+    const isPlain = tls?.allowsPlaintext === true && round % 2 === 1;
+    const call = dial(this.#address, isPlain ? undefined : tls);
     this.#call = call;
     this.#timer = setTimeout(() => {
       this.#dialTimeoutMs = Math.min(DIAL_TIMEOUT_MS_MAX, 2 * this.#dialTimeoutMs);
-      call.cancel();
+      call.close();
     }, this.#dialTimeoutMs).unref();
-    let ended = false;
-    const end = (error: BellwetherError | undefined, madeNoSense = false): void => {
-      if (ended) return;
-      ended = true;
-      client.close();
-      if (this.#call === call) this.#broke(error, madeNoSense);
+    const end = (error?: BellwetherError, madeNoSense = false): void => {
+      if (this.#call !== call) return;
+      this.#call = undefined;
+      call.close();
+      this.#broke(error, madeNoSense);
     };
-    call.on('data', (message: Res) => {
-      if (this.#call !== call || ended) return;
+    call.onMessage((message) => {
+      if (this.#call !== call) return;
       try {
-        if (this.#phase === 'dialling' && !this.#options.admits(message)) {
-          call.cancel();
-          end(undefined);
-        } else if (this.#phase === 'dialling') this.#opened(message);
+        if (this.#phase === 'dialling' && !this.#options.admits(message)) end();
+        else if (this.#phase === 'dialling') this.#opened(message);
         else if (this.#phase === 'open') this.#options.onMessage(message);
       } catch (error) {
         // A peer that makes no sense costs its stream, never this process.
-        call.cancel();
         end(fromServiceError(error), true);
       }
     });
-    call.on('error', (error: Error) => {
-      end(fromServiceError(error));
-    });
-    call.on('end', () => {
-      end(undefined);
-    });
-    call.write(hello());
+    call.onClosed(end);
+    call.send(hello());
   }
 
   #opened(first: Res): void {
@@ -225,7 +175,6 @@ export class PeerStream<Req, Res> {
     if (this.#phase === 'closed') return;
     const wasOpen = this.#phase === 'open';
     clearTimeout(this.#timer);
-    this.#call = undefined;
     this.#phase = 'waiting';
     if (wasOpen) {
       const mayStandAgain = !madeNoSense && performance.now() >= this.#graceMs + GRACE_SPACING_MS;
@@ -238,7 +187,7 @@ export class PeerStream<Req, Res> {
       this.#redialMs = Math.min(REDIAL_MS_MAX, this.#redialMs * REDIAL_FACTOR);
     } else this.#lost();
     this.#candidate += 1;
-    if (error !== undefined) this.#options.onRefused(error);
+    if (error !== undefined) this.#options.onRefused?.(error);
   }
 
   /** The open stream broke: a TCP connection shows whether the peer lives. */

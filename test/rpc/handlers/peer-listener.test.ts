@@ -19,6 +19,7 @@ import { CLUSTER_GROUP } from '../../../src/broker/cluster-host.js';
 import { encodeCommand } from '../../../src/cluster/commands.js';
 import { FEATURE_LEVEL } from '../../../src/feature-level.js';
 import type { BellwetherError } from '../../../src/errors/bellwether-error.js';
+import { type AppendCall, dialAppends } from '../../../src/rpc/peers/append-call.js';
 import { PeerStream } from '../../../src/rpc/peers/peer-stream.js';
 import { bindBroker, type BoundBroker, type RunningBroker } from '../../../src/server/start-broker.js';
 import { fromServiceError } from '../../../src/wire/status.js';
@@ -289,11 +290,9 @@ describe('PeerStream', () => {
   it('ends a stream whose messages make no sense, and lets the process live', async () => {
     const opened: unknown[] = [];
     const closed = new Promise<BellwetherError | undefined>((resolve) => {
-      const stream: PeerStream<AppendEntriesRequest, AppendEntriesResponse> = new PeerStream({
+      const stream: PeerStream<AppendEntriesRequest, AppendEntriesResponse, AppendCall> = new PeerStream({
         addresses: [bound[0]?.peerAddress ?? ''],
-        channelOptions: {},
-        bufferBytesMax: 1_000,
-        open: (client) => client.appendEntries(),
+        dial: dialAppends,
         hello: () => AppendEntriesRequest.create({ sender: introduction() }),
         admits: () => true,
         onOpened: (first) => {

@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RaftServiceClient } from '../../../gen/bellwether/raft/v1/raft_service.js';
 import type { PeerEvents } from '../../../src/broker/peer-port.js';
+import { APPEND_OPENING } from '../../../src/rpc/direct/frames.js';
+import { dialAppends } from '../../../src/rpc/peers/append-call.js';
 import { createGrpcServer, type GrpcServer } from '../../../src/rpc/grpc-server.js';
 import { PeerService, RAFT_SERVICE } from '../../../src/rpc/peers/peer-service.js';
 import { senderOf } from '../../../src/rpc/peers/convert-raft.js';
@@ -42,16 +44,19 @@ beforeAll(async () => {
   const events = {
     identity: { ...identity, broker: 'n1' },
     admit: () => undefined,
+    appendsReceived: () => undefined,
+    caughtUp: () => undefined,
     votesRequested: () => Promise.resolve([]),
   } as Partial<PeerEvents> as PeerEvents;
-  const { handlers } = new PeerService({
+  const service = new PeerService({
     events,
     onDefect: () => undefined,
     onHeard: () => undefined,
     hosts: () => ['127.0.0.1'],
   });
-  server.addService(RAFT_SERVICE, handlers);
+  server.addService(RAFT_SERVICE, service.handlers);
   address = `127.0.0.1:${String(await server.bind('127.0.0.1:0'))}`;
+  server.divert(APPEND_OPENING, (socket) => service.serveDirect(socket));
 });
 
 afterAll(async () => {
@@ -75,6 +80,39 @@ async function callAs(id: string, tls: Tls): Promise<string> {
     client.close();
   }
 }
+
+/** Whether a direct call of broker `id` is greeted. */
+async function appendsAs(id: string, files: TlsFiles | undefined, at = address): Promise<boolean> {
+  const call = dialAppends(at, files && (await open(files)));
+  call.send({
+    sender: senderOf({ ...identity, broker: id }, 'n1'),
+    appends: [],
+    announcements: [],
+    snapshots: [],
+  });
+  return new Promise<boolean>((resolve) => {
+    call.onMessage(() => resolve(true));
+    call.onClosed(() => resolve(false));
+  }).finally(() => call.close());
+}
+
+describe('a direct call', () => {
+  it('is taken from the broker that its certificate names, and from nobody else', async () => {
+    const n2 = brokerFiles(await brokerFolder(join(folder, 'direct'), ca, { id: 'n2' }));
+    const user = await userFiles(join(folder, 'direct-user'), ca, 'n2');
+    const forged = brokerFiles(await brokerFolder(join(folder, 'forged'), authority(), { id: 'n2' }));
+    expect(await appendsAs('n2', n2)).toBe(true);
+    expect(await appendsAs('n3', n2)).toBe(false);
+    for (const files of [user, { ...forged, ca: n2.ca, peerCa: undefined }, { ca: n2.ca }, undefined]) {
+      expect(await appendsAs('n2', files)).toBe(false);
+    }
+  });
+
+  it('is made only to a listener whose certificate names the host', async () => {
+    const n2 = brokerFiles(await brokerFolder(join(folder, 'dialler'), ca, { id: 'n2' }));
+    expect(await appendsAs('n2', n2, address.replace('127.0.0.1', '127.1'))).toBe(false);
+  });
+});
 
 describe('a caller at the listener for brokers', () => {
   it('is the broker that its certificate names, and no other', async () => {

@@ -5,6 +5,7 @@ import type { InGroup, PeerEvents, PeerIdentity } from '../../../src/broker/peer
 import { BellwetherError } from '../../../src/errors/bellwether-error.js';
 import type { VoteReply } from '../../../src/raft/messages.js';
 import { asGroupId } from '../../../src/raft/types.js';
+import { APPEND_OPENING } from '../../../src/rpc/direct/frames.js';
 import { createGrpcServer, type GrpcServer } from '../../../src/rpc/grpc-server.js';
 import { PeerService } from '../../../src/rpc/peers/peer-service.js';
 import { GrpcPeerTransport } from '../../../src/rpc/peers/peer-transport.js';
@@ -52,6 +53,7 @@ class End implements PeerEvents {
     });
     this.#server = server;
     this.address = `127.0.0.1:${String(await server.bind('127.0.0.1:0'))}`;
+    server.divert(APPEND_OPENING, (socket) => this.service.serveDirect(socket));
     this.transport.start(this, this.service);
     return this;
   }

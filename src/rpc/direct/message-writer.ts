@@ -1,0 +1,114 @@
+/** Puts the messages of one gRPC call into DATA frames, as far as the windows of the other end allow. */
+
+import type { Socket } from 'node:net';
+import {
+  FLAG,
+  FRAME,
+  FRAME_BYTES_DEFAULT,
+  FRAME_BYTES_MAX,
+  frameHeader,
+  MESSAGE_PREFIX_BYTES,
+  SETTING,
+  SETTING_BYTES,
+  STREAM,
+  WINDOW_BYTES_DEFAULT,
+  WINDOW_BYTES_MAX,
+} from './frames.js';
+
+/** Up to this size the pieces of a write are joined: the copy costs less than a vector of buffers. */
+const JOINED_BYTES_MAX = 4_000;
+
+export class MessageWriter {
+  readonly #socket: Socket;
+  /** Pieces that wait for a window. */
+  readonly #waiting: Uint8Array[] = [];
+  #waitingBytes = 0;
+  #frameBytesMax = FRAME_BYTES_DEFAULT;
+  #initialWindowBytes = WINDOW_BYTES_DEFAULT;
+  #callWindowBytes = WINDOW_BYTES_DEFAULT;
+  #connectionWindowBytes = WINDOW_BYTES_DEFAULT;
+
+  constructor(socket: Socket) {
+    this.#socket = socket;
+  }
+
+  /** Bytes that the kernel has not taken yet. */
+  get bufferedBytes(): number {
+    return this.#waitingBytes + this.#socket.writableLength;
+  }
+
+  /** Sends one message. Its pieces must not change afterwards. */
+  write(pieces: readonly Uint8Array[]): void {
+    const prefix = Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES);
+    this.#waiting.push(prefix);
+    let sizeBytes = 0;
+    for (const piece of pieces) {
+      this.#waiting.push(piece);
+      sizeBytes += piece.length;
+    }
+    prefix[0] = 0;
+    prefix.writeUInt32BE(sizeBytes, 1);
+    this.#waitingBytes += MESSAGE_PREFIX_BYTES + sizeBytes;
+    this.#flush();
+  }
+
+  /** Takes the payload of a SETTINGS frame. @throws RangeError when it is malformed */
+  applySettings(payload: Buffer): void {
+    for (let at = 0; at < payload.length; at += SETTING_BYTES) {
+      const id = payload.readUInt16BE(at);
+      const value = payload.readUInt32BE(at + 2);
+      if (id === SETTING.INITIAL_WINDOW_SIZE) {
+        this.#callWindowBytes += value - this.#initialWindowBytes;
+        this.#initialWindowBytes = value;
+      } else if (id === SETTING.MAX_FRAME_SIZE) {
+        if (value < FRAME_BYTES_DEFAULT || value > FRAME_BYTES_MAX) throw new RangeError('a bad frame size');
+        this.#frameBytesMax = value;
+      }
+    }
+    this.#flush();
+  }
+
+  /** Takes the payload of a WINDOW_UPDATE frame. @throws RangeError when it is malformed */
+  widenWindow(stream: number, payload: Buffer): void {
+    const bytes = payload.readUInt32BE(0) & WINDOW_BYTES_MAX;
+    if (stream === STREAM.CALL) this.#callWindowBytes += bytes;
+    else this.#connectionWindowBytes += bytes;
+    this.#flush();
+  }
+
+  #flush(): void {
+    const sizeBytes = Math.min(this.#waitingBytes, this.#callWindowBytes, this.#connectionWindowBytes);
+    if (sizeBytes <= 0) return;
+    this.#waitingBytes -= sizeBytes;
+    this.#callWindowBytes -= sizeBytes;
+    this.#connectionWindowBytes -= sizeBytes;
+    const pieces = this.#takeFrames(sizeBytes);
+    if (sizeBytes <= JOINED_BYTES_MAX) {
+      this.#socket.write(Buffer.concat(pieces));
+      return;
+    }
+    this.#socket.cork();
+    for (const piece of pieces) this.#socket.write(piece);
+    this.#socket.uncork();
+  }
+
+  /** The first `sizeBytes` of what waits, with the headers of their frames between them. */
+  #takeFrames(sizeBytes: number): Uint8Array[] {
+    const waiting = this.#waiting;
+    const pieces: Uint8Array[] = [];
+    let taken = 0;
+    for (let left = sizeBytes; left > 0; left -= this.#frameBytesMax) {
+      let room = Math.min(left, this.#frameBytesMax);
+      pieces.push(frameHeader(FRAME.DATA, FLAG.NONE, STREAM.CALL, room));
+      for (let piece = waiting[taken]; piece !== undefined && room > 0; piece = waiting[taken]) {
+        const fits = piece.length <= room;
+        pieces.push(fits ? piece : piece.subarray(0, room));
+        if (fits) taken += 1;
+        else waiting[taken] = piece.subarray(room);
+        room -= piece.length;
+      }
+    }
+    waiting.splice(0, taken);
+    return pieces;
+  }
+}
