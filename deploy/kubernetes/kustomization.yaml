@@ -9,7 +9,7 @@ resources:
 images:
   - name: bellwether
     newName: registry.example.com/bellwether
-    newTag: 0.1.0
+    newTag: 0.2.0
 # Brokers see new certificates by themselves: no other name, and no restart.
 generatorOptions:
   disableNameSuffixHash: true

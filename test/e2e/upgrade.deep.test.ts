@@ -61,10 +61,10 @@ async function begin(release: Release): Promise<Stage> {
   return { cluster, client, recorder: new HistoryRecorder(), kept, connectKept };
 }
 
-it(
-  'an upgrade, one step of it taken back, costs no client a call or a record',
-  async () => {
-    const stage = await begin(RELEASES.at(-1)!);
+it.each(RELEASES)(
+  'an upgrade from $version, one step of it taken back, costs no client a call or a record',
+  async (release) => {
+    const stage = await begin(release);
     const { cluster, client, recorder, kept, connectKept } = stage;
     const older = await connectKept({ brokers: cluster.ids.map((id) => cluster.address(id)) });
     onTestFinished(() => older.close());
