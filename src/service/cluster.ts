@@ -158,10 +158,17 @@ export function describeHealth({
     version: features.version,
     featureLevel: features.own,
     clusterFeatureLevel: cluster.state.featureLevel,
-    warnings: options.warnings?.() ?? [],
+    warnings: [...(options.warnings?.() ?? []), ...neverJoined(cluster)],
     diskFreeBytes: Number.isFinite(disk.space.freeBytes) ? disk.space.freeBytes : undefined,
     certificatesEndMs: options.certificatesEndMs?.(),
   };
+}
+
+/** A broker that has never registered is in no list of brokers, so the others name it. */
+function neverJoined({ voters = [], state }: Broker['cluster']): string[] {
+  return voters
+    .filter((id) => !state.brokers.has(id))
+    .map((id) => `broker ${id} has not joined the cluster yet: start it, or look at its log`);
 }
 
 /** All brokers that have told these clients where to reach them, ordered by id. */

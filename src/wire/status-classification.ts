@@ -63,8 +63,14 @@ export function isConnectionSpent({ reason, message }: BellwetherError): boolean
   return reason === 'CONNECTION_FAILED' && message.includes(NO_STREAM_LEFT);
 }
 
-/** The commonest slip: a server that is there, but is not the one for clients. */
+/** How OpenSSL says that it does not know who has signed a certificate. */
+const UNKNOWN_CA =
+  /self.signed certificate|unable to verify the first certificate|unable to get local issuer/;
+
+/** The commonest slips: another CA, and a server that is there, but is not the one for clients. */
 function explained(code: number, text: string): string {
+  if (UNKNOWN_CA.test(text))
+    return `${text} (the CA that signed its certificate is not trusted here: compare the two ca.crt)`;
   if (code !== GRPC_CODE.UNIMPLEMENTED) return text;
   return `no Bellwether broker serves clients there (is it a --peer-listen address?): ${text}`;
 }

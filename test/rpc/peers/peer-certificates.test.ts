@@ -145,7 +145,7 @@ describe('a caller at the listener for brokers', () => {
     const strange = await brokerFolder(join(folder, 'strange'), authority());
     expect((await checkCertificate(strange, [address]))[1]).toMatchObject({
       ok: false,
-      message: expect.stringContaining('certificate') as string,
+      message: expect.stringContaining('the CA that signed its certificate is not trusted') as string,
     });
     expect(await checkCertificate(join(folder, 'none'), [])).toMatchObject([{ ok: false }]);
   });
