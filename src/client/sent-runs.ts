@@ -1,5 +1,7 @@
 /** What became of records that were sent together: told by runs, which are in one batch and have its fate. */
+import { invariant } from '../invariant.js';
 import { fromServiceError } from '../wire/status.js';
+import type { BatchPlace, PendingBatch } from './pending-batch.js';
 import type { Taken } from './send-buffer.js';
 import type { AppendedRange, RecordPlace, SettledRange } from './types-producer.js';
 
@@ -8,15 +10,18 @@ interface Run extends Taken {
   count: number;
 }
 
+/** A run, or a record that could not be sent. */
+type Sent = Run | SettledRange;
+
 /** Runs in the order in which their records were given. */
 export class SentRuns {
-  readonly #runs: (Run | SettledRange)[] = [];
+  readonly #runs: Sent[] = [];
 
   /** The next record was put into a batch. */
   taken(taken: Taken): void {
     const last = this.#runs.at(-1);
-    if (last !== undefined && 'batch' in last && isNext(last, taken)) last.count += 1;
-    else this.#runs.push({ ...taken, count: 1 });
+    if (last !== undefined && isRun(last) && isNext(last, taken)) last.count += 1;
+    else this.#runs.push(runOf(taken));
   }
 
   /** The next record could not be sent; `partition` where it was named. */
@@ -26,26 +31,36 @@ export class SentRuns {
 
   /** Resolves once all are acknowledged. @throws BellwetherError of the first that failed */
   async acknowledged(): Promise<AppendedRange[]> {
-    const ranges = this.#runs.map(async (run) => ('batch' in run ? rangesOf(run) : []));
-    return (await Promise.all(ranges)).flat();
+    const places = new Map<PendingBatch, BatchPlace>();
+    const runs = await undivided(this.#runs, async (batch) => places.set(batch, await batch.settled));
+    return runs.filter(isRun).map((run) => rangeOf(run, places.get(run.batch)));
   }
 
   /** Resolves once all have their outcome. */
   async settled(): Promise<SettledRange[]> {
-    const ranges = this.#runs.map(async (run) => ('batch' in run ? settledRanges(run) : [run]));
-    return (await Promise.all(ranges)).flat();
+    const places = new Map<PendingBatch, BatchPlace>();
+    const errors = new Map<PendingBatch, unknown>();
+    const runs = await undivided(this.#runs, (batch) =>
+      batch.settled.then(
+        (found) => places.set(batch, found),
+        (error: unknown) => errors.set(batch, error),
+      ),
+    );
+    return runs.map((run) => {
+      if (!isRun(run)) return run;
+      if (errors.has(run.batch)) return notAcknowledged(run.partition, run.count, errors.get(run.batch));
+      return Object.assign(rangeOf(run, places.get(run.batch)), { error: undefined });
+    });
   }
 }
 
-async function settledRanges(run: Run): Promise<SettledRange[]> {
-  const inOneBatch = async (part: Run): Promise<SettledRange> => {
-    try {
-      return { ...(await rangeOf(part)), error: undefined };
-    } catch (error) {
-      return notAcknowledged(part.partition, part.count, error);
-    }
-  };
-  return Promise.all((await undivided(run)).map(inOneBatch));
+function isRun(sent: Sent): sent is Run {
+  return 'batch' in sent;
+}
+
+/** No spread: with a further field it takes Node 20 microseconds. */
+function runOf({ partition, batch, index }: Taken): Run {
+  return { partition, batch, index, count: 1 };
 }
 
 /** True when `taken` stands behind the last record of `run`. */
@@ -56,27 +71,36 @@ function isNext(run: Run, { batch, index }: Taken): boolean {
 /** @throws BellwetherError of the batch. */
 export async function place(taken: Taken): Promise<RecordPlace> {
   const { partition, batch, index } = taken;
-  const { baseOffset, term } = await batch.settled;
-  const [part] = partsOf({ ...taken, count: 1 });
+  const found = await batch.settled;
+  const [part] = partsOf(runOf(taken));
   if (part !== undefined) return place(part);
-  return { partition, offset: baseOffset < 0 ? -1 : baseOffset + index, term };
+  return { partition, offset: offsetIn(found, index), term: found.term };
 }
 
-/** One range, or one for each batch that theirs was divided into. @throws BellwetherError of the first that failed */
-async function rangesOf(run: Run): Promise<AppendedRange[]> {
-  return Promise.all((await undivided(run)).map(rangeOf));
+function rangeOf({ partition, index, count }: Run, found: BatchPlace | undefined): AppendedRange {
+  invariant(found !== undefined, 'an acknowledged batch has a place');
+  return { partition, baseOffset: offsetIn(found, index), recordCount: count, term: found.term };
 }
 
-async function rangeOf(run: Run): Promise<AppendedRange> {
-  const { partition, offset, term } = await place(run);
-  return { partition, baseOffset: offset, recordCount: run.count, term };
+function offsetIn({ baseOffset }: BatchPlace, index: number): number {
+  return baseOffset < 0 ? -1 : baseOffset + index;
 }
 
-/** The same records in the batches that decide their fate; resolves once that is known. */
-async function undivided(run: Run): Promise<Run[]> {
-  await run.batch.settled.catch(() => undefined);
-  if (run.batch.parts === undefined) return [run];
-  return (await Promise.all(partsOf(run).map(undivided))).flat();
+/**
+ * The same records in the batches that decide their fate. Waits for each batch, not for each run: records with keys go to
+ * many partitions in turn, and each is a run then.
+ */
+async function undivided(
+  runs: readonly Sent[],
+  wait: (batch: PendingBatch) => Promise<unknown>,
+): Promise<readonly Sent[]> {
+  const batches = [...new Set(runs.filter(isRun).map(({ batch }) => batch))];
+  await Promise.all(batches.map(wait));
+  if (batches.every(({ parts }) => parts === undefined)) return runs;
+  return undivided(
+    runs.flatMap((run) => (isRun(run) && run.batch.parts !== undefined ? partsOf(run) : [run])),
+    wait,
+  );
 }
 
 /** The same records in the batches that theirs was divided into; none when it was not. */
