@@ -5,7 +5,7 @@
 
 import type { Socket } from 'node:net';
 import { lendChunks } from '../../socket-reads.js';
-import { FLAG, FRAME, frame, STREAM, windowUpdate } from './frames.js';
+import { FLAG, FRAME, frame, MESSAGE_PREFIX_BYTES, STREAM, windowUpdate } from './frames.js';
 import { type Frame, MessageReader } from './message-reader.js';
 import { MessageWriter } from './message-writer.js';
 
@@ -22,7 +22,7 @@ export interface DirectStreamOptions<In, Out> {
   /** A message in pieces, which must not change afterwards. */
   readonly encode: (message: Out) => readonly Uint8Array[];
   readonly decode: (bytes: Buffer) => In;
-  /** The stream closes when more bytes wait to be sent. */
+  /** The stream closes when more bytes would wait to be sent. */
   readonly bufferBytesMax: number;
   /** Gets what the listener for messages has thrown; the stream is closed by then. */
   readonly onThrown?: (error: unknown) => void;
@@ -78,7 +78,9 @@ export class DirectStream<In, Out> {
 
   /** Does nothing once the stream is closed. */
   send(message: Out): void {
-    if (this.#hasRoom()) this.#writer.write(this.#options.encode(message));
+    const pieces = this.#options.encode(message);
+    const sizeBytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
+    if (this.#hasRoomFor(MESSAGE_PREFIX_BYTES + sizeBytes)) this.#writer.write(pieces, sizeBytes);
   }
 
   /** Reads no further chunk until `resume`. */
@@ -95,8 +97,8 @@ export class DirectStream<In, Out> {
     this.#socket.destroy();
   }
 
-  #hasRoom(): boolean {
-    if (this.bufferedBytes > this.#options.bufferBytesMax) this.close();
+  #hasRoomFor(sizeBytes: number): boolean {
+    if (this.bufferedBytes + sizeBytes > this.#options.bufferBytesMax) this.close();
     return !this.#socket.destroyed;
   }
 
@@ -141,6 +143,6 @@ export class DirectStream<In, Out> {
   }
 
   #sendFrame(bytes: Buffer): void {
-    if (this.#hasRoom()) this.#socket.write(bytes);
+    if (this.#hasRoomFor(bytes.length)) this.#socket.write(bytes);
   }
 }

@@ -37,15 +37,11 @@ export class MessageWriter {
     return this.#waitingBytes + this.#socket.writableLength;
   }
 
-  /** Sends one message. Its pieces must not change afterwards. */
-  write(pieces: readonly Uint8Array[]): void {
+  /** Sends one message of `sizeBytes`. Its pieces must not change afterwards. */
+  write(pieces: readonly Uint8Array[], sizeBytes: number): void {
     const prefix = Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES);
     this.#waiting.push(prefix);
-    let sizeBytes = 0;
-    for (const piece of pieces) {
-      this.#waiting.push(piece);
-      sizeBytes += piece.length;
-    }
+    for (const piece of pieces) this.#waiting.push(piece);
     prefix[0] = 0;
     prefix.writeUInt32BE(sizeBytes, 1);
     this.#waitingBytes += MESSAGE_PREFIX_BYTES + sizeBytes;

@@ -59,7 +59,7 @@ export class HeartbeatCall implements PeerCall<HeartbeatRequest, HeartbeatRespon
   }
 
   send(message: HeartbeatRequest): void {
-    if (this.bufferedBytes > LIMITS.peerBufferBytesMax) this.close();
+    if (this.bufferedBytes + HEARTBEAT_BYTES > LIMITS.peerBufferBytesMax) this.close();
     else this.#call.write(message);
   }
 

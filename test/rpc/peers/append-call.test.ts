@@ -126,7 +126,7 @@ describe('a direct call', () => {
     const state = dial(await listen({ grpc: () => undefined }));
     for (let bytes = 0; bytes < 2 * LIMITS.peerBufferBytesMax; bytes += 2 * MEBIBYTE)
       state.call.send(request(MEBIBYTE));
-    expect(state.call.bufferedBytes).toBeLessThan(LIMITS.peerBufferBytesMax + 3 * MEBIBYTE);
+    expect(state.call.bufferedBytes).toBeLessThanOrEqual(LIMITS.peerBufferBytesMax);
     await expect.poll(() => state.isClosed).toBe(true);
   });
 
