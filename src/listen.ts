@@ -1,7 +1,7 @@
 /** Listens on TCP, at the port that was asked for or the next free one. */
 
 import type { Server } from 'node:net';
-import { splitAddress } from './config.js';
+import { socketAddress } from './config.js';
 import { BellwetherError } from './errors/bellwether-error.js';
 
 /** Ports behind the one that was asked for. */
@@ -14,11 +14,11 @@ const PORT_MAX = 65_535;
  * @throws BellwetherError ADDRESS_UNAVAILABLE
  */
 export async function listenAt(server: Server, address: string): Promise<number> {
-  const { host, port: first } = splitAddress(address.replace(/\+$/, ''));
+  const { host, port: first } = socketAddress(address.replace(/\+$/, ''));
   const last = address.endsWith('+') ? Math.min(first + PORTS_TRIED_MAX, PORT_MAX) : first;
   for (let port = first; ; port++) {
     try {
-      return await listen(server, host.replace(/^\[|\]$/g, ''), port);
+      return await listen(server, host, port);
     } catch (cause) {
       const isTaken = cause instanceof Error && 'code' in cause && cause.code === 'EADDRINUSE';
       if (isTaken && port < last) continue;

@@ -58,7 +58,7 @@ function isRun(sent: Sent): sent is Run {
   return 'batch' in sent;
 }
 
-/** No spread: with a further field it takes Node 20 microseconds. */
+/** No spread: one that adds a field is slow in Node 20. */
 function runOf({ partition, batch, index }: Taken): Run {
   return { partition, batch, index, count: 1 };
 }

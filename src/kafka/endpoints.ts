@@ -1,6 +1,6 @@
 /** Brokers as Kafka's clients know them: a number, and an address of their own. */
 
-import { splitAddress } from '../config.js';
+import { socketAddress } from '../config.js';
 import type { BellwetherError } from '../errors/bellwether-error.js';
 import type { KnownBroker } from '../service/cluster.js';
 import type { ClientSoftware, RequestContext } from './handler.js';
@@ -28,8 +28,8 @@ export function endpointsOf(brokers: readonly KnownBroker[]): ReadonlyMap<string
   );
   return new Map(
     reached.map(({ id, number, kafkaAddress, rack }) => {
-      const { host, port } = splitAddress(kafkaAddress);
-      return [id, { nodeId: number, host: host.replace(/^\[|\]$/g, ''), port, rack: rack || undefined }];
+      const { host, port } = socketAddress(kafkaAddress);
+      return [id, { nodeId: number, host, port, rack: rack || undefined }];
     }),
   );
 }

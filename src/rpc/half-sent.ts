@@ -8,10 +8,8 @@
 
 import { constants, type ServerHttp2Stream } from 'node:http2';
 import type { Server } from '@grpc/grpc-js';
+import { MESSAGE_PREFIX_BYTES } from './direct/frames.js';
 import { http2ServersOf } from './receive-window.js';
-
-/** Flag and length before each message. */
-const HEADER_BYTES = 5;
 
 export interface HalfSentLimits {
   /** Bytes of all messages that are not complete. */
@@ -25,8 +23,8 @@ class Partial {
   readonly stream: ServerHttp2Stream;
   bytes = 0;
   lastMs = 0;
-  readonly #header = Buffer.alloc(HEADER_BYTES);
-  #sizeBytes = HEADER_BYTES;
+  readonly #header = Buffer.alloc(MESSAGE_PREFIX_BYTES);
+  #sizeBytes = MESSAGE_PREFIX_BYTES;
 
   constructor(stream: ServerHttp2Stream) {
     this.stream = stream;
@@ -35,12 +33,12 @@ class Partial {
   take(chunk: Buffer): void {
     let at = 0;
     while (at < chunk.length) {
-      if (this.bytes < HEADER_BYTES) {
-        const count = chunk.copy(this.#header, this.bytes, at, at + HEADER_BYTES - this.bytes);
+      if (this.bytes < MESSAGE_PREFIX_BYTES) {
+        const count = chunk.copy(this.#header, this.bytes, at, at + MESSAGE_PREFIX_BYTES - this.bytes);
         this.bytes += count;
         at += count;
-        if (this.bytes < HEADER_BYTES) return;
-        this.#sizeBytes = HEADER_BYTES + this.#header.readUInt32BE(1);
+        if (this.bytes < MESSAGE_PREFIX_BYTES) return;
+        this.#sizeBytes = MESSAGE_PREFIX_BYTES + this.#header.readUInt32BE(1);
       }
       const count = Math.min(chunk.length - at, this.#sizeBytes - this.bytes);
       this.bytes += count;

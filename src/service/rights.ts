@@ -24,7 +24,7 @@ const onGroup =
     access.check(asked, group);
 
 /** On the cluster; or on any topic or group at all, where the operation looks at each by itself. */
-const any =
+const anywhere =
   (asked: Asked): Rule<unknown> =>
   (access) =>
     access.check(asked);
@@ -52,8 +52,8 @@ interface GroupPartitions {
 
 export const RIGHTS_ASKED = {
   produce: onTopic('write'),
-  openProduceStream: any('write'),
-  initProducer: any('write'),
+  openProduceStream: anywhere('write'),
+  initProducer: anywhere('write'),
   fetch: onTopic('read'),
   /** Each partition has an answer of its own. */
   fetchPartitions: anybody,
@@ -75,7 +75,7 @@ export const RIGHTS_ASKED = {
       partitions.map(({ topic }) => topic),
     );
   },
-  listGroups: any('connect'),
+  listGroups: anywhere('connect'),
   findGroup: onGroup('describeGroup'),
   findCoordinator: onGroup('describeGroup'),
   openGroupStream: (
@@ -104,8 +104,8 @@ export const RIGHTS_ASKED = {
   },
   listFailovers: (access: Access, { topic }: { readonly topic?: string | undefined }) =>
     topic === undefined ? access.check('connect') : access.check('describe', topic),
-  partitionFailover: any('admin'),
-  transferLeadership: any('admin'),
+  partitionFailover: anywhere('admin'),
+  transferLeadership: anywhere('admin'),
 
   createTopic: onTopic('manage'),
   addPartitions: onTopic('manage'),
@@ -114,35 +114,35 @@ export const RIGHTS_ASKED = {
   describeTopic: onTopic('describe'),
   describeReplication: onTopic('describe'),
   describeLogs: onTopic('describe'),
-  listTopics: any('connect'),
+  listTopics: anywhere('connect'),
   metadata: (access: Access, { topics }: { readonly topics: readonly string[] }) => {
     access.check('connect');
     checkDescribe(access, topics);
   },
-  clusterMap: any('connect'),
+  clusterMap: anywhere('connect'),
   /** As with Kafka, whoever may see no topic finds none. */
   lookUpTopics: anybody,
 
   /** Kafka's clients ask for the brokers before they can be told that they may do nothing. */
   describeMembers: anybody,
   /** Clients learn from it where the brokers are. */
-  describeCluster: any('connect'),
-  describeHealth: any('monitor'),
-  listBrokers: any('monitor'),
-  listReassignments: any('monitor'),
-  addBroker: any('admin'),
-  removeBroker: any('admin'),
-  replaceBroker: any('admin'),
-  checkBrokerStop: any('monitor'),
-  reassignPartition: any('admin'),
-  cancelReassignment: any('admin'),
+  describeCluster: anywhere('connect'),
+  describeHealth: anywhere('monitor'),
+  listBrokers: anywhere('monitor'),
+  listReassignments: anywhere('monitor'),
+  addBroker: anywhere('admin'),
+  removeBroker: anywhere('admin'),
+  replaceBroker: anywhere('admin'),
+  checkBrokerStop: anywhere('monitor'),
+  reassignPartition: anywhere('admin'),
+  cancelReassignment: anywhere('admin'),
 
   beginLogin: anybody,
   followLogin: anybody,
-  addUser: any('admin'),
-  removeUser: any('admin'),
-  listUsers: any('admin'),
-  createToken: any('admin'),
-  revokeToken: any('admin'),
-  changeGrants: any('admin'),
+  addUser: anywhere('admin'),
+  removeUser: anywhere('admin'),
+  listUsers: anywhere('admin'),
+  createToken: anywhere('admin'),
+  revokeToken: anywhere('admin'),
+  changeGrants: anywhere('admin'),
 };

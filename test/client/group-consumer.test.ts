@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { BellwetherError, type BellwetherClient, type PartitionRef } from '../../src/client/index.js';
 import { startCluster, type TestCluster } from '../../src/testing/test-cluster.js';
 import { rejection } from '../broker/outcomes.js';
@@ -17,11 +17,7 @@ beforeAll(async () => {
 afterAll(() => cluster.stop());
 
 async function until(isSo: () => boolean): Promise<void> {
-  const deadlineMs = performance.now() + PATIENCE_MS;
-  while (!isSo()) {
-    if (performance.now() > deadlineMs) throw new Error('it did not happen in time');
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
+  await vi.waitUntil(isSo, { timeout: PATIENCE_MS, interval: 5 });
 }
 
 /** The members of a group, what each reads now, and how often each record came. */
@@ -152,6 +148,7 @@ it('a partition is given away once the handler under way is done: no record come
     });
     const reading = consumer.eachMessage(
       async (record) => {
+        // The work of a slow handler, so that members join and close during it.
         await new Promise((resolve) => setTimeout(resolve, 20));
         const text = record.text() ?? '';
         counts.set(text, (counts.get(text) ?? 0) + 1);

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { FrameReader } from '../../src/kafka/frame-reader.js';
@@ -36,6 +37,24 @@ it('gives the same messages however their bytes are cut', () => {
     ),
   );
 });
+
+it.each([7, 1_000, 262_144])(
+  'keeps large messages and many small ones whole in chunks of %i bytes',
+  (size) => {
+    const messages = [...Array.from({ length: 400 }, () => 100), 300_000, 8].map((bytes) =>
+      randomBytes(bytes),
+    );
+    const bytes = Buffer.concat(messages.map(frame));
+    const reader = new FrameReader();
+    for (let at = 0; at < bytes.length; at += size) reader.take(bytes.subarray(at, at + size));
+    bytes.fill(0);
+    for (const message of messages) {
+      expect(reader.first?.equals(message)).toBe(true);
+      reader.shift();
+    }
+    expect(reader.heldBytes).toBe(0);
+  },
+);
 
 it.each([
   ['a TLS hello', Buffer.from('1603010200010001fc0303', 'hex')],
