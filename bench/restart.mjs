@@ -16,9 +16,9 @@ import { PartitionLog } from '../dist/src/log/partition-log.js';
 import { encodeRecordBatch } from '../dist/src/records/batch-encode.js';
 import { stampBatch } from '../dist/src/records/batch-header.js';
 import { openDataDirectory } from '../dist/src/storage/data-directory.js';
-import { lockDirectory } from '../dist/src/storage/directory-lock.js';
-import { Journal } from '../dist/src/storage/journal.js';
-import { createNodeFileSystem } from '../dist/src/storage/node-file-system.js';
+import { lockDirectory } from '../dist/src/storage/fs/directory-lock.js';
+import { Journal } from '../dist/src/storage/journal/journal.js';
+import { createNodeFileSystem } from '../dist/src/storage/fs/node-file-system.js';
 import { startEmbeddedCluster } from '../dist/src/testing/embedded-cluster.js';
 
 const TOPIC = { topic: 'restart', partition: 0 };

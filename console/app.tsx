@@ -5,16 +5,16 @@ import { BrokersPage } from './brokers/brokers-page.js';
 import { ClusterPage } from './cluster/cluster-page.js';
 import { GroupPage } from './groups/group-page.js';
 import { GroupsPage } from './groups/groups-page.js';
-import { followCluster, leaveCluster, useLive } from './live.js';
+import { followCluster, leaveCluster, useLive } from './base/live.js';
 import { LoginPage } from './login-page.js';
 import { Loading, Refusal } from './parts/notices.js';
-import { usePolled } from './polling.js';
-import { addressOf, type Place, usePlace } from './router.js';
-import { SessionContext } from './session.js';
+import { usePolled } from './base/polling.js';
+import { addressOf, type Place, usePlace } from './base/router.js';
+import { SessionContext } from './base/session.js';
 import { TopicPage } from './topics/topic-page.js';
 import { TopicsPage } from './topics/topics-page.js';
 import { UsersPage } from './users/users-page.js';
-import { visible } from './visible-text.js';
+import { visible } from './base/visible-text.js';
 
 /** Who looks changes seldom; a broker that comes back may run another release. */
 const SESSION_EVERY_MS = 30_000;

@@ -4,8 +4,8 @@ import { logIn } from './api/call.js';
 import { Command } from './parts/command.js';
 import { Field, into } from './parts/field.js';
 import { Refusal } from './parts/notices.js';
-import { useAction } from './polling.js';
-import { commandLine } from './shell.js';
+import { useAction } from './base/polling.js';
+import { commandLine } from './base/shell.js';
 
 export function LoginPage({ onLoggedIn }: { readonly onLoggedIn: () => void }) {
   const [token, setToken] = useState('');

@@ -2,9 +2,9 @@
 import { render } from 'preact';
 import { loadSession } from './api/call.js';
 import { App } from './app.js';
-import { firstSeen, followCluster } from './live.js';
-import { followLinks } from './router.js';
-import { drawVisibleText } from './visible-text.js';
+import { firstSeen, followCluster } from './base/live.js';
+import { followLinks } from './base/router.js';
+import { drawVisibleText } from './base/visible-text.js';
 
 /** The first picture waits for its data for this long: to draw one without takes longer than to get them. */
 const FIRST_MS_MAX = 200;

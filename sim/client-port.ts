@@ -3,7 +3,7 @@
 import type { Broker } from '../src/broker/broker.js';
 import { BellwetherError } from '../src/errors/bellwether-error.js';
 import type { BrokerId } from '../src/raft/types.js';
-import type { Caller, CallOptions } from '../src/service/operation.js';
+import type { Caller, CallOptions } from '../src/service/call/operation.js';
 import { createService, type Service } from '../src/service/service.js';
 import { holds } from './checkers/violation.js';
 import { ClientStream } from './client-stream.js';

@@ -1,6 +1,6 @@
 /** A stream that a client has opened to a broker: in order both ways, and gone with either end. */
 
-import type { Caller } from '../src/service/operation.js';
+import type { Caller } from '../src/service/call/operation.js';
 import type { Service } from '../src/service/service.js';
 import type { SimProcess } from './process.js';
 import { OUTSIDE, type Owner, type Scheduler } from './scheduler.js';

@@ -1,7 +1,7 @@
 /** Concurrent clients of a simulated cluster: they produce unique values, consume, commit, and move leaders. */
 
-import type { FetchRequest } from '../src/service/records.js';
-import { LIMITS } from '../src/broker/limits.js';
+import type { FetchRequest } from '../src/service/records/records.js';
+import { LIMITS } from '../src/broker/base/limits.js';
 import { BellwetherError } from '../src/errors/bellwether-error.js';
 import type { BrokerId } from '../src/raft/types.js';
 import { decodeRecordBatch } from '../src/records/batch-decode.js';

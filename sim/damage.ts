@@ -6,16 +6,16 @@
  * yet (storage/end-mark.ts) looks like a write that was torn.
  */
 
-import { frameSeed } from '../src/storage/frame-seeds.js';
-import { decodeFileHeader, FILE_HEADER_BYTES, journalPath } from '../src/storage/journal-file.js';
+import { frameSeed } from '../src/storage/format/frame-seeds.js';
+import { decodeFileHeader, FILE_HEADER_BYTES, journalPath } from '../src/storage/format/journal-file.js';
 import {
   decodeFrameHeader,
   emptyFrameHeader,
   FRAME_HEADER_BYTES,
   frameBytes,
-} from '../src/storage/journal-frame.js';
-import { checkpointPath } from '../src/storage/checkpoint.js';
-import { decodeEndMark, type EndMark, endMarkPath } from '../src/storage/end-mark.js';
+} from '../src/storage/format/journal-frame.js';
+import { checkpointPath } from '../src/storage/segments/checkpoint.js';
+import { decodeEndMark, type EndMark, endMarkPath } from '../src/storage/format/end-mark.js';
 import { JOURNAL, type SimDisk } from './disk.js';
 import type { Random } from './random.js';
 

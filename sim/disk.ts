@@ -11,7 +11,7 @@ import {
   parentDirectory,
   replaceFile,
   type StorageFile,
-} from '../src/storage/file-system.js';
+} from '../src/storage/fs/file-system.js';
 import { Inode, surviving, type Change } from './disk-content.js';
 import { DurableImage } from './durable-image.js';
 import type { Random } from './random.js';

@@ -1,6 +1,6 @@
 /** A broker of the simulated cluster is told to stop, as by SIGTERM: it hands over first, and then ends. */
 
-import { LIMITS } from '../src/broker/limits.js';
+import { LIMITS } from '../src/broker/base/limits.js';
 import type { Machine } from './machine.js';
 import type { World } from './world.js';
 

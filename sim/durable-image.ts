@@ -10,9 +10,9 @@ import {
   FRAME_TYPE,
   frameBytes,
   type FrameHeader,
-} from '../src/storage/journal-frame.js';
-import { frameSeed } from '../src/storage/frame-seeds.js';
-import { decodeFileHeader, FILE_HEADER_BYTES, journalPath } from '../src/storage/journal-file.js';
+} from '../src/storage/format/journal-frame.js';
+import { frameSeed } from '../src/storage/format/frame-seeds.js';
+import { decodeFileHeader, FILE_HEADER_BYTES, journalPath } from '../src/storage/format/journal-file.js';
 
 /** The synced bytes under a synced name; undefined for none. */
 export type SyncedFile = (path: string) => Uint8Array | undefined;

@@ -2,7 +2,7 @@
 
 import type { ClusterState } from '../src/cluster/cluster-state.js';
 import { isSettled } from '../src/cluster/desired.js';
-import { FEATURE_LEVEL_FIRST } from '../src/feature-level.js';
+import { FEATURE_LEVEL_FIRST } from '../src/base/feature-level.js';
 import { asGroupId, type BrokerId } from '../src/raft/types.js';
 import type { SimDisk } from './disk.js';
 import type { SimProcess } from './process.js';

@@ -3,7 +3,7 @@
  * Links are directed, so a cut may be one-sided.
  */
 
-import type { PeerEvents } from '../src/broker/peer-port.js';
+import type { PeerEvents } from '../src/broker/base/peer-port.js';
 import type { BrokerId } from '../src/raft/types.js';
 import type { Random } from './random.js';
 import { OUTSIDE, type Scheduler } from './scheduler.js';

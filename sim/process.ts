@@ -3,24 +3,24 @@
  * broker that lives in it.
  */
 
-import type { LeaderBalance } from '../src/broker/balancer.js';
 import { Broker } from '../src/broker/broker.js';
-import type { Clock } from '../src/broker/clock.js';
-import { KNOWN_FORMS } from '../src/broker/known-forms.js';
+import type { Clock } from '../src/broker/base/clock.js';
+import { KNOWN_FORMS } from '../src/broker/base/known-forms.js';
 import { PeerHandler } from '../src/broker/peer-handler.js';
 import { register } from '../src/broker/registration.js';
 import type { SnapshotSpacing } from '../src/cluster/cluster-log.js';
 import { BellwetherError } from '../src/errors/bellwether-error.js';
 import type { BrokerId, GroupId } from '../src/raft/types.js';
 import { type DataDirectory, openDataDirectory } from '../src/storage/data-directory.js';
-import type { FileSystem } from '../src/storage/file-system.js';
-import type { RecoveredGroup } from '../src/storage/journal-replay.js';
-import { Journal } from '../src/storage/journal.js';
+import type { FileSystem } from '../src/storage/fs/file-system.js';
+import type { RecoveredGroup } from '../src/storage/journal/journal-replay.js';
+import { Journal } from '../src/storage/journal/journal.js';
 import type { SimDisk } from './disk.js';
 import type { Network } from './network.js';
 import type { InjectedBug } from './injected-bugs/bug.js';
 import type { Random } from './random.js';
 import type { Owner, Scheduler } from './scheduler.js';
+import type { LeaderBalance } from '../src/broker/base/broker-options.js';
 
 /** Small, so that a run sees many journal files and reads cold entries. */
 const JOURNAL_FILE_BYTES = 64 * 1024;

@@ -1,6 +1,6 @@
 /** One connection that a broker opened to another: in order both ways, and lost as a whole. */
 
-import type { PeerEvents } from '../src/broker/peer-port.js';
+import type { PeerEvents } from '../src/broker/base/peer-port.js';
 import type { BrokerId } from '../src/raft/types.js';
 import { OUTSIDE } from './scheduler.js';
 import type { Connection, Endpoint, StreamKind, Wires } from './wires.js';

@@ -20,9 +20,9 @@ import { GroupLoad } from './groups/group-load.js';
 import type { InjectedBug } from './injected-bugs/bug.js';
 import { KEYED_TOPIC, KeyedTopic } from './keyed-topic.js';
 import type { Machine } from './machine.js';
-import { DamagedSegmentError } from '../src/storage/storage-errors.js';
 import { Random } from './random.js';
 import { World } from './world.js';
+import { DamagedSegmentError } from '../src/storage/format/damaged-segment-error.js';
 
 /** How long it burns, in simulated time. */
 const FIRE_MS = 20_000;

@@ -12,8 +12,8 @@ import type {
   SubmitRequest,
   SubmitResult,
   TransferRequest,
-} from '../src/broker/peer-port.js';
-import { LIMITS } from '../src/broker/limits.js';
+} from '../src/broker/base/peer-port.js';
+import { LIMITS } from '../src/broker/base/limits.js';
 import { BellwetherError } from '../src/errors/bellwether-error.js';
 import type {
   Message,

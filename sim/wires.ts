@@ -1,6 +1,6 @@
 /** What the parts of the simulated network know of each other, so that none of them needs the whole. */
 
-import type { InGroup, PeerEvents } from '../src/broker/peer-port.js';
+import type { InGroup, PeerEvents } from '../src/broker/base/peer-port.js';
 import type { Message } from '../src/raft/messages.js';
 import type { BrokerId, GroupId } from '../src/raft/types.js';
 import type { Random } from './random.js';

@@ -1,11 +1,10 @@
 /** A simulated cluster: machines with their disks, processes that live and die on them, one network, one clock. */
 
-import type { LeaderBalance } from '../src/broker/balancer.js';
 import { UNLIMITED } from '../src/cluster/topic-config.js';
 import type { Broker } from '../src/broker/broker.js';
 import type { SnapshotSpacing } from '../src/cluster/cluster-log.js';
 import type { BellwetherError } from '../src/errors/bellwether-error.js';
-import { FEATURE_LEVEL, FEATURE_LEVEL_FIRST } from '../src/feature-level.js';
+import { FEATURE_LEVEL, FEATURE_LEVEL_FIRST } from '../src/base/feature-level.js';
 import type { BrokerId } from '../src/raft/types.js';
 import { ClientSafety } from './checkers/client-safety.js';
 import { Observer } from './checkers/observer.js';
@@ -21,6 +20,7 @@ import { SimProcess } from './process.js';
 import { Random } from './random.js';
 import { OUTSIDE, Scheduler } from './scheduler.js';
 import { Trace } from './trace.js';
+import type { LeaderBalance } from '../src/broker/base/broker-options.js';
 
 /** How long the cluster may take to come up, in simulated time. */
 const START_MS_MAX = 10_000;

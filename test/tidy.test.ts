@@ -6,6 +6,12 @@
  */
 import { existsSync, readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import {
+  DIRECTORY_FILES_MAX,
+  mutualImports,
+  oversizedDirectories,
+  subdirectoryBreaches,
+} from './tidy/directories.js';
 import { ALLOWED, importCycles, layerBreaches, unreachableFiles } from './tidy/layers.js';
 import {
   banishedSyntax,
@@ -73,6 +79,7 @@ describe('layers', () => {
       /errors must not import/,
     ],
     ['tests into the sources', 'src/rpc/a.ts', '../../test/b.js', /is not for this folder/],
+    ['from a file directly in src', 'src/a.ts', './base/b.js', /move this one into a directory/],
     ['from a folder without allowance', 'src/misc/a.ts', './b.js', /has no allowance/],
   ])('finds an import %s', (_, path, imported, message) => {
     for (const line of [
@@ -96,7 +103,7 @@ describe('layers', () => {
   });
 
   it('there are no import cycles', () => {
-    expect(importCycles(sources).join('\n')).toBe('');
+    expect(importCycles([...sources, ...pages]).join('\n')).toBe('');
   });
 
   it('finds an import cycle, once', () => {
@@ -135,6 +142,32 @@ describe('layers', () => {
   });
 });
 
+describe('directories', () => {
+  const product = [...sources.filter(({ path }) => path.startsWith('src/')), ...pages];
+
+  it('no two directories import each other', () => {
+    expect(mutualImports(product)).toEqual([]);
+  });
+
+  it('finds two directories that import each other through different files', () => {
+    const files = [
+      file('src/a/one.ts', "import { two } from './b/two.js';"),
+      file('src/a/b/three.ts', "import type { Four } from '../four.js';"),
+    ];
+    expect(mutualImports(files)).toEqual(['src/a and src/a/b import each other']);
+  });
+
+  it('no directory has too many files', () => {
+    expect(oversizedDirectories(product)).toEqual([]);
+  });
+
+  it('finds a directory with one file too many', () => {
+    const files = Array.from({ length: DIRECTORY_FILES_MAX + 1 }, (_, i) => file(`src/a/f${String(i)}.ts`));
+    expect(oversizedDirectories(files)).toEqual([expect.stringMatching(/^src\/a has 31 files/)]);
+    expect(oversizedDirectories(files.slice(1))).toEqual([]);
+  });
+});
+
 /** Every rule on single files: where it holds, and inputs that it must and must not object to. */
 const RULES: readonly {
   readonly name: string;
@@ -143,6 +176,21 @@ const RULES: readonly {
   readonly bad: readonly TextFile[];
   readonly good: readonly TextFile[];
 }[] = [
+  {
+    name: 'a subdirectory imports only lower subdirectories',
+    rule: subdirectoryBreaches,
+    files: [...sources.filter(({ path }) => path.startsWith('src/')), ...pages],
+    bad: [
+      file('src/broker/base/a.ts', "import type { B } from '../peers/b.js';"),
+      file('src/broker/peers/a.ts', "import type { Broker } from '../broker.js';"),
+      file('src/broker/misc/a.ts'),
+      file('src/raft/misc/a.ts'),
+    ],
+    good: [
+      file('src/broker/peers/a.ts', "import { b } from '../base/b.js';"),
+      file('src/broker/a.ts', "import { b } from './peers/b.js';"),
+    ],
+  },
   {
     name: 'the core is pure',
     rule: impurities,
@@ -179,11 +227,11 @@ const RULES: readonly {
     good: [file('src/a.ts', '// any default', 'switch (x) { default: f(); }', "export { b } from './b.js';")],
   },
   {
-    name: 'only src/config.ts reads the environment',
+    name: 'only src/base/config.ts reads the environment',
     rule: environmentReads,
     files: sources,
     bad: [file('src/cli/a.ts', "const home = process.env['HOME'];")],
-    good: [file('src/config.ts', 'parse(process.env);')],
+    good: [file('src/base/config.ts', 'parse(process.env);')],
   },
   {
     name: 'no test is skipped or alone',
@@ -199,7 +247,10 @@ const RULES: readonly {
     rule: overlongFile,
     files: [...sources, ...pages, ...tests],
     bad: [file('src/a.ts', ...Array.from({ length: FILE_LINES_MAX + 1 }, () => 'f();'))],
-    good: [file('src/a.ts', ...Array.from({ length: FILE_LINES_MAX }, () => 'f();'), '')],
+    good: [
+      file('src/a.ts', ...Array.from({ length: FILE_LINES_MAX }, () => 'f();'), ''),
+      file('src/log/partition-log.ts', ...Array.from({ length: FILE_LINES_MAX + 1 }, () => 'f();')),
+    ],
   },
   {
     name: 'functions are short',

@@ -1,7 +1,7 @@
 /** What encoding and decoding take on one core: record batches, their checksum, and the message that replicates them. */
 import { setImmediate as turn } from 'node:timers/promises';
 import { RaftServiceService } from '../../dist/gen/bellwether/raft/v1/raft_service.js';
-import { crc32c } from '../../dist/src/crc32c.js';
+import { crc32c } from '../../dist/src/base/crc32c.js';
 import { decodeRecordBatch } from '../../dist/src/records/batch-decode.js';
 import { encodeRecordBatch } from '../../dist/src/records/batch-encode.js';
 import { validateRecordBatch } from '../../dist/src/records/batch-validate.js';

@@ -1,6 +1,6 @@
 /** What the disk does alone, and what the journal makes of it: append and fdatasync, one after the other. */
 import { join } from 'node:path';
-import { createNodeFileSystem } from '../../dist/src/storage/node-file-system.js';
+import { createNodeFileSystem } from '../../dist/src/storage/fs/node-file-system.js';
 import { closedLoop } from '../lib/closed-loop.mjs';
 import { openJournalLoad } from '../lib/journal-load.mjs';
 import { KIB, sizeName } from './ceiling.mjs';

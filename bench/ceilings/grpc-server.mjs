@@ -1,6 +1,6 @@
 /** The process at the other end: a broker's gRPC server, with its options and windows, and a service of bare bytes. */
 import { createGrpcServer } from '../../dist/src/rpc/grpc-server.js';
-import { HOST } from '../../dist/src/cli/free-ports.js';
+import { HOST } from '../../dist/src/cli/launch/free-ports.js';
 import { BYTES_SERVICE, writeWhile } from './grpc-service.mjs';
 
 /** @typedef {import('@grpc/grpc-js').ServerReadableStream<Buffer, Buffer>} Pushed */

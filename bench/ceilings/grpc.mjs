@@ -3,7 +3,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { Client, credentials } from '@grpc/grpc-js';
-import { HOST } from '../../dist/src/cli/free-ports.js';
+import { HOST } from '../../dist/src/cli/launch/free-ports.js';
 import { clientChannelOptions } from '../../dist/src/wire/channel-options.js';
 import { closedLoop } from '../lib/closed-loop.mjs';
 import { KIB, sizeName } from './ceiling.mjs';

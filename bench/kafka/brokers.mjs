@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { freePorts, HOST } from '../../dist/src/cli/free-ports.js';
+import { freePorts, HOST } from '../../dist/src/cli/launch/free-ports.js';
 
 const QUIET = '-Dorg.slf4j.simpleLogger.defaultLogLevel=error';
 const at = (/** @type {string} */ name) => fileURLToPath(new URL(name, import.meta.url));

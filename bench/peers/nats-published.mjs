@@ -1,7 +1,7 @@
 /** Owns the connections that the published client of NATS (the package `nats`) has to the servers, one to each. */
 import { createRequire } from 'node:module';
 import { connect } from 'nats';
-import { HOST } from '../../dist/src/cli/free-ports.js';
+import { HOST } from '../../dist/src/cli/launch/free-ports.js';
 
 const { version } = createRequire(import.meta.url)('nats/package.json');
 

@@ -5,7 +5,7 @@ import type {
   OffsetPosition,
   PartitionRef,
   ProduceResult,
-} from '../../src/client/types.js';
+} from '../../src/client/types/types.js';
 import type { Outcome } from '../../src/errors/error-table.js';
 
 /** Longest wait for an answer. The broker gives up before. */

@@ -1,13 +1,17 @@
 /** The brokers: whether each is well and why not, what it runs, what it leads, and whether it can be stopped. */
-import type { BrokerDescription, BrokerHealth, BrokerStopCheck } from '../../src/client/types-cluster.js';
+import type {
+  BrokerDescription,
+  BrokerHealth,
+  BrokerStopCheck,
+} from '../../src/client/types/types-cluster.js';
 import { call } from '../api/call.js';
-import { useLive } from '../live.js';
+import { useLive } from '../base/live.js';
 import { BrokerName } from '../parts/broker-name.js';
 import { Command } from '../parts/command.js';
 import { Loaded } from '../parts/notices.js';
-import { usePolled } from '../polling.js';
-import { commandLine } from '../shell.js';
-import { count, counted, dateTime, size } from '../words.js';
+import { usePolled } from '../base/polling.js';
+import { commandLine } from '../base/shell.js';
+import { count, counted, dateTime, size } from '../base/words.js';
 
 export function BrokersPage() {
   const brokers = usePolled(() => call('listBrokers'), 'brokers');

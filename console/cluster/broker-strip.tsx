@@ -1,7 +1,7 @@
 /** The brokers: the legend of the grid, who lives, and how many partitions each leads. */
 import { brokerColour } from '../parts/broker-name.js';
-import { count } from '../words.js';
-import type { ClusterMap, Tally } from './cluster-map.js';
+import { count } from '../base/words.js';
+import type { ClusterMap, Tally } from '../base/cluster-map.js';
 
 interface BrokerStripProps {
   readonly map: ClusterMap;

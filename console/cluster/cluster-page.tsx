@@ -1,13 +1,13 @@
 /** The cluster as it is now: brokers, who leads every partition, and how leadership moved. */
 import { useState } from 'preact/hooks';
-import { type Live, useLive } from '../live.js';
+import { type Live, useLive } from '../base/live.js';
 import { Command } from '../parts/command.js';
 import { Loading } from '../parts/notices.js';
-import { addressOf, goTo, usePlace } from '../router.js';
-import { commandLine } from '../shell.js';
-import { counted, listed } from '../words.js';
+import { addressOf, goTo, usePlace } from '../base/router.js';
+import { commandLine } from '../base/shell.js';
+import { counted, listed } from '../base/words.js';
 import { BrokerStrip } from './broker-strip.js';
-import { type ClusterMap, type Tally, tallyOf } from './cluster-map.js';
+import { type ClusterMap, type Tally, tallyOf } from '../base/cluster-map.js';
 import { extentOf, PartitionGrid } from './partition-grid.js';
 import { PartitionPanel } from './partition-panel.js';
 import { lastChange, Timeline } from './timeline.js';

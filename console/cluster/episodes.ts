@@ -3,7 +3,7 @@
  *
  * When a broker dies, all that it led moves within milliseconds: that is one thing that happened, not thousands.
  */
-import type { LeadershipChange, LeadershipTimeline } from '../../src/client/leadership-types.js';
+import type { LeadershipChange, LeadershipTimeline } from '../../src/client/types/leadership-types.js';
 
 /** Changes of one cause that are further apart are episodes of their own. */
 const EPISODE_GAP_MS = 2_000;

@@ -1,6 +1,6 @@
 /** Paints the partitions onto a canvas, coloured by leader; what has just changed glows for a moment. */
-import { visible } from '../visible-text.js';
-import { type ClusterMap, type MappedTopic, NOBODY } from './cluster-map.js';
+import { visible } from '../base/visible-text.js';
+import { type ClusterMap, type MappedTopic, NOBODY } from '../base/cluster-map.js';
 import { type Block, blocksBetween, cornerOf, type GridLayout } from './grid-layout.js';
 
 /** How long a change of leadership glows. */

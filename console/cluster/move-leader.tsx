@@ -1,11 +1,11 @@
 /** "Move the leader here": first a dry run that says what would happen, then the move. */
-import type { PartitionRef } from '../../src/client/types-base.js';
+import type { PartitionRef } from '../../src/client/types/types-base.js';
 import { call } from '../api/call.js';
 import { Command } from '../parts/command.js';
 import { Refusal } from '../parts/notices.js';
-import { useAction } from '../polling.js';
-import { useSession } from '../session.js';
-import { commandLine } from '../shell.js';
+import { useAction } from '../base/polling.js';
+import { useSession } from '../base/session.js';
+import { commandLine } from '../base/shell.js';
 
 interface MoveLeaderProps {
   readonly partition: PartitionRef;

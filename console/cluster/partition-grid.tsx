@@ -1,7 +1,7 @@
 /** All partitions in one picture. A pointer or the arrow keys go from cell to cell; a click or Enter chooses one. */
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { count } from '../words.js';
-import { type ClusterMap, NOBODY } from './cluster-map.js';
+import { count } from '../base/words.js';
+import { type ClusterMap, NOBODY } from '../base/cluster-map.js';
 import { cellAt, type CellPlace, cornerOf, type GridLayout, layoutOf, neighbourOf } from './grid-layout.js';
 import { GridPainter } from './grid-painter.js';
 

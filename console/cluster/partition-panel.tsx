@@ -1,16 +1,16 @@
 /** One partition: why it is led as it is, and how to move its leader. */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { standingWords } from '../../src/cli/leadership-words.js';
-import type { LeaderExplanation, ReplicaStanding } from '../../src/client/leadership-types.js';
-import type { PartitionRef } from '../../src/client/types-base.js';
+import { standingWords } from '../../src/cli/reports/leadership-words.js';
+import type { LeaderExplanation, ReplicaStanding } from '../../src/client/types/leadership-types.js';
+import type { PartitionRef } from '../../src/client/types/types-base.js';
 import { call } from '../api/call.js';
 import { BrokerName } from '../parts/broker-name.js';
 import { Command } from '../parts/command.js';
 import { Loaded } from '../parts/notices.js';
-import { usePolled } from '../polling.js';
-import { addressOf } from '../router.js';
-import { commandLine } from '../shell.js';
-import { duration, sentence } from '../words.js';
+import { usePolled } from '../base/polling.js';
+import { addressOf } from '../base/router.js';
+import { commandLine } from '../base/shell.js';
+import { duration, sentence } from '../base/words.js';
 import { MoveLeader } from './move-leader.js';
 
 /** Lags and cool-downs change quickly. */

@@ -1,9 +1,9 @@
 /** The timeline of leadership: what happened, and where the time went. The newest is on top. */
 import { useMemo, useState } from 'preact/hooks';
-import { causeText } from '../../src/cli/leadership-words.js';
-import type { LeadershipChange } from '../../src/client/leadership-types.js';
+import { causeText } from '../../src/cli/reports/leadership-words.js';
+import type { LeadershipChange } from '../../src/client/types/leadership-types.js';
 import { BrokerName } from '../parts/broker-name.js';
-import { ago, clockTime, count, counted, dateTime, duration, sentence } from '../words.js';
+import { ago, clockTime, count, counted, dateTime, duration, sentence } from '../base/words.js';
 import {
   type Episode,
   episodesOf,

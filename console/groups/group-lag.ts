@@ -1,6 +1,6 @@
 /** How far a consumer group is behind, in records and in time. */
-import type { GroupDescription, StoredOffset } from '../../src/client/types-offsets.js';
-import { inTurns } from '../../src/in-turns.js';
+import type { GroupDescription, StoredOffset } from '../../src/client/types/types-offsets.js';
+import { inTurns } from '../../src/base/in-turns.js';
 import { call, fetchRecords } from '../api/call.js';
 
 /** Topics, or partitions, that are asked for at the same time. */

@@ -1,15 +1,15 @@
 /** One consumer group: its lag and the trend of it, its members, and where it goes on. */
 import { useEffect, useState } from 'preact/hooks';
-import type { GroupMember } from '../../src/client/types-offsets.js';
-import { grouped } from '../grouped.js';
+import type { GroupMember } from '../../src/client/types/types-offsets.js';
+import { grouped } from '../base/grouped.js';
 import { Command } from '../parts/command.js';
 import { Loaded } from '../parts/notices.js';
 import { type Column, Table } from '../parts/table.js';
-import { usePolled } from '../polling.js';
-import { addressOf } from '../router.js';
-import { useSession } from '../session.js';
-import { commandLine } from '../shell.js';
-import { ago, count, counted, duration } from '../words.js';
+import { usePolled } from '../base/polling.js';
+import { addressOf } from '../base/router.js';
+import { useSession } from '../base/session.js';
+import { commandLine } from '../base/shell.js';
+import { ago, count, counted, duration } from '../base/words.js';
 import { type GroupLag, loadGroup, nameOf, type PartitionLag } from './group-lag.js';
 import { stateText } from './groups-page.js';
 import { LagTrend, type Sample } from './lag-trend.js';

@@ -1,14 +1,14 @@
 /** All consumer groups, and how far each is behind. */
-import type { GroupSummary } from '../../src/client/types-offsets.js';
+import type { GroupSummary } from '../../src/client/types/types-offsets.js';
 import { call } from '../api/call.js';
 import { Command } from '../parts/command.js';
 import { Finder, useFound } from '../parts/finder.js';
 import { Loaded } from '../parts/notices.js';
 import { type Column, Table } from '../parts/table.js';
-import { usePolled } from '../polling.js';
-import { addressOf } from '../router.js';
-import { commandLine } from '../shell.js';
-import { ago, count } from '../words.js';
+import { usePolled } from '../base/polling.js';
+import { addressOf } from '../base/router.js';
+import { commandLine } from '../base/shell.js';
+import { ago, count } from '../base/words.js';
 
 const COLUMNS: readonly Column<GroupSummary>[] = [
   {

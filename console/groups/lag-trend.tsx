@@ -1,7 +1,7 @@
 /** The lag of a group since the page was opened. */
 import { useEffect, useRef } from 'preact/hooks';
 import type UPlot from 'uplot';
-import { count } from '../words.js';
+import { count } from '../base/words.js';
 
 export interface Sample {
   readonly timeMs: number;

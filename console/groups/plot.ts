@@ -1,7 +1,7 @@
 /** A line over time, in the colours of the page. */
 import UPlot from 'uplot';
 import 'uplot/dist/uPlot.min.css';
-import { clockTime, count } from '../words.js';
+import { clockTime, count } from '../base/words.js';
 
 /** Seconds that the line has room for at least: a single sample has no length. */
 const RANGE_SECONDS_MIN = 60;

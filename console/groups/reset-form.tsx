@@ -1,14 +1,14 @@
 /** Sets a group back or forward: each topic is ticked by hand, and the present offsets stand beside the new ones. */
 import { useState } from 'preact/hooks';
-import type { StoredOffset } from '../../src/client/types-offsets.js';
-import type { OffsetPosition } from '../../src/client/types.js';
+import type { StoredOffset } from '../../src/client/types/types-offsets.js';
+import type { OffsetPosition } from '../../src/client/types/types.js';
 import { Command } from '../parts/command.js';
 import { Field, into } from '../parts/field.js';
 import { Notice, Refusal } from '../parts/notices.js';
 import { type Column, Table } from '../parts/table.js';
-import { useAction } from '../polling.js';
-import { commandLine } from '../shell.js';
-import { count, counted, isoTime } from '../words.js';
+import { useAction } from '../base/polling.js';
+import { commandLine } from '../base/shell.js';
+import { count, counted, isoTime } from '../base/words.js';
 import { nameOf } from './group-lag.js';
 import { carryOut, type PlannedOffset, planReset } from './reset.js';
 

@@ -1,10 +1,10 @@
 /** Sets where a consumer group goes on: planned first, so that everybody sees what would change. */
-import type { PartitionRef } from '../../src/client/types-base.js';
-import type { StoredOffset } from '../../src/client/types-offsets.js';
-import type { OffsetPosition } from '../../src/client/types.js';
-import { inTurns } from '../../src/in-turns.js';
+import type { PartitionRef } from '../../src/client/types/types-base.js';
+import type { StoredOffset } from '../../src/client/types/types-offsets.js';
+import type { OffsetPosition } from '../../src/client/types/types.js';
+import { inTurns } from '../../src/base/in-turns.js';
 import { call, offsetAt } from '../api/call.js';
-import { grouped } from '../grouped.js';
+import { grouped } from '../base/grouped.js';
 
 /** Partitions that are asked for at the same time. */
 const ASKED_AT_ONCE = 8;

@@ -1,5 +1,5 @@
 /** Narrows a long list by a part of a name; the text is in the address. */
-import { addressOf, goTo, usePlace } from '../router.js';
+import { addressOf, goTo, usePlace } from '../base/router.js';
 import { textOf } from './field.js';
 
 export function Finder({ label }: { readonly label: string }) {

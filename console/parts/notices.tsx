@@ -1,7 +1,7 @@
 /** What a view shows while it has nothing to show: it loads, it may not, it failed. */
 import type { ComponentChildren } from 'preact';
 import type { ApiError } from '../api/call.js';
-import type { Answer } from '../polling.js';
+import type { Answer } from '../base/polling.js';
 
 /** Draws what was answered, or why there is no answer. */
 export function Loaded<T>({

@@ -1,7 +1,7 @@
 /** A table that is cut off where it is long, sorts by its columns, and becomes a list of cards on a narrow window. */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { count } from '../words.js';
+import { count } from '../base/words.js';
 
 /** Rows that are drawn at first, and with each "more". */
 const ROWS_AT_ONCE = 200;

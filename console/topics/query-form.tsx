@@ -2,7 +2,14 @@
 import { useState } from 'preact/hooks';
 import { Field, textOf } from '../parts/field.js';
 import type { From } from './record-text.js';
-import type { QueryText } from './records-view.js';
+
+export interface QueryText {
+  readonly partition: string;
+  readonly from: From;
+  readonly at: string;
+  readonly key: string;
+  readonly text: string;
+}
 
 const POSITIONS: Readonly<Record<From, string>> = {
   newest: 'the newest',

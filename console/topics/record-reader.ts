@@ -3,8 +3,8 @@
  *
  * A search may have to look at many records: it stops after `SEEN_MAX`, says how far it came, and goes on when asked.
  */
-import type { PartitionRef } from '../../src/client/types-base.js';
-import { inTurns } from '../../src/in-turns.js';
+import type { PartitionRef } from '../../src/client/types/types-base.js';
+import { inTurns } from '../../src/base/in-turns.js';
 import { call, fetchRecords, offsetAt } from '../api/call.js';
 import { byTime, type From, isWanted, type Located, type Wanted } from './record-text.js';
 

@@ -1,7 +1,7 @@
 /** What a record looks like, whether it is looked for, and the commands that read it and send it again. Pure. */
 import type { Bytes, FetchedRecord } from '../api/call.js';
-import { commandLine, printfFormat } from '../shell.js';
-import { isoTime } from '../words.js';
+import { commandLine, printfFormat } from '../base/shell.js';
+import { isoTime } from '../base/words.js';
 
 /** What of a record is looked for; an empty text is in every one. These are texts and never patterns or code. */
 export interface Wanted {

@@ -2,9 +2,9 @@
 import { useState } from 'preact/hooks';
 import type { Bytes } from '../api/call.js';
 import { CopyButton } from '../parts/command.js';
-import { useSession } from '../session.js';
-import { visibleLine } from '../visible-text.js';
-import { count, dateTime, size } from '../words.js';
+import { useSession } from '../base/session.js';
+import { visibleLine } from '../base/visible-text.js';
+import { count, dateTime, size } from '../base/words.js';
 import { isText, laidOut, type Located, readCommand, sendCommand, textOfBytes } from './record-text.js';
 
 /** Characters of a value on its line. */

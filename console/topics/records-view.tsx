@@ -1,12 +1,12 @@
 /** The records of a topic: browsed, followed as they come, and searched by key, time and text. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import type { TopicDescription } from '../../src/client/types-topic-config.js';
+import type { TopicDescription } from '../../src/client/types/types-topic-config.js';
 import { ApiError } from '../api/call.js';
 import { Command } from '../parts/command.js';
 import { Loading, Refusal } from '../parts/notices.js';
-import { addressOf, goTo, usePlace } from '../router.js';
-import { count, counted } from '../words.js';
-import { QueryForm } from './query-form.js';
+import { addressOf, goTo, usePlace } from '../base/router.js';
+import { count, counted } from '../base/words.js';
+import { QueryForm, type QueryText } from './query-form.js';
 import { type Query, RecordReader } from './record-reader.js';
 import { type From, type Located, viewCommand } from './record-text.js';
 import { RecordView } from './record-view.js';
@@ -20,14 +20,6 @@ const FOLLOWED_MAX = 500;
 
 /** From one look at many partitions to the next. */
 const FOLLOW_EVERY_MS = 500;
-
-export interface QueryText {
-  readonly partition: string;
-  readonly from: From;
-  readonly at: string;
-  readonly key: string;
-  readonly text: string;
-}
 
 export function RecordsView({ topic: { topic, partitions } }: { readonly topic: TopicDescription }) {
   const { path, query } = usePlace();

@@ -4,10 +4,10 @@ import { partitionForKey } from '../../src/records/murmur2.js';
 import { type Bytes, produceRecord } from '../api/call.js';
 import { Field, into } from '../parts/field.js';
 import { Refusal } from '../parts/notices.js';
-import { useAction } from '../polling.js';
-import { addressOf } from '../router.js';
-import { useSession } from '../session.js';
-import { count } from '../words.js';
+import { useAction } from '../base/polling.js';
+import { addressOf } from '../base/router.js';
+import { useSession } from '../base/session.js';
+import { count } from '../base/words.js';
 import { headersOf, headersText } from './header-lines.js';
 import type { Located } from './record-text.js';
 

@@ -5,17 +5,17 @@ import {
   type TopicConfigEntry,
   type TopicConfigName,
   type TopicDescription,
-} from '../../src/client/types-topic-config.js';
+} from '../../src/client/types/types-topic-config.js';
 import { call } from '../api/call.js';
 import { Command } from '../parts/command.js';
 import { Field, into } from '../parts/field.js';
 import { Refusal } from '../parts/notices.js';
 import { type Column, Table } from '../parts/table.js';
-import { useAction } from '../polling.js';
-import { addressOf, goTo } from '../router.js';
-import { useSession } from '../session.js';
-import { commandLine } from '../shell.js';
-import { count, duration, size } from '../words.js';
+import { useAction } from '../base/polling.js';
+import { addressOf, goTo } from '../base/router.js';
+import { useSession } from '../base/session.js';
+import { commandLine } from '../base/shell.js';
+import { count, duration, size } from '../base/words.js';
 
 interface SettingsViewProps {
   readonly topic: TopicDescription;

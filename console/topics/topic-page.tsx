@@ -1,18 +1,18 @@
 /** One topic: its partitions, its records, its settings. */
-import type { PartitionInfo } from '../../src/client/types-base.js';
-import type { LogSummary } from '../../src/client/types-cluster.js';
-import type { TopicDescription } from '../../src/client/types-topic-config.js';
+import type { PartitionInfo } from '../../src/client/types/types-base.js';
+import type { LogSummary } from '../../src/client/types/types-cluster.js';
+import type { TopicDescription } from '../../src/client/types/types-topic-config.js';
 import { call } from '../api/call.js';
-import { useLive } from '../live.js';
+import { useLive } from '../base/live.js';
 import { BrokerName } from '../parts/broker-name.js';
 import { Command } from '../parts/command.js';
 import { Loaded } from '../parts/notices.js';
 import { type Column, Table } from '../parts/table.js';
 import { Tabs } from '../parts/tabs.js';
-import { usePolled } from '../polling.js';
-import { addressOf } from '../router.js';
-import { commandLine } from '../shell.js';
-import { count, counted, size } from '../words.js';
+import { usePolled } from '../base/polling.js';
+import { addressOf } from '../base/router.js';
+import { commandLine } from '../base/shell.js';
+import { count, counted, size } from '../base/words.js';
 import { RecordsView } from './records-view.js';
 import { SettingsView } from './settings-view.js';
 

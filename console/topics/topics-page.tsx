@@ -1,19 +1,19 @@
 /** All topics, and a form for a new one. */
 import { useState } from 'preact/hooks';
-import type { TopicSummary } from '../../src/client/types.js';
+import type { TopicSummary } from '../../src/client/types/types.js';
 import { call } from '../api/call.js';
-import { NOBODY } from '../cluster/cluster-map.js';
-import { useLive } from '../live.js';
+import { NOBODY } from '../base/cluster-map.js';
+import { useLive } from '../base/live.js';
 import { Command } from '../parts/command.js';
 import { Field, into } from '../parts/field.js';
 import { Finder, useFound } from '../parts/finder.js';
 import { Loaded, Refusal } from '../parts/notices.js';
 import { type Column, Table } from '../parts/table.js';
-import { useAction, usePolled } from '../polling.js';
-import { addressOf, goTo } from '../router.js';
-import { useSession } from '../session.js';
-import { commandLine } from '../shell.js';
-import { count } from '../words.js';
+import { useAction, usePolled } from '../base/polling.js';
+import { addressOf, goTo } from '../base/router.js';
+import { useSession } from '../base/session.js';
+import { commandLine } from '../base/shell.js';
+import { count } from '../base/words.js';
 
 export function TopicsPage() {
   const { mayManage } = useSession();

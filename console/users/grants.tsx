@@ -1,11 +1,11 @@
 /** What a user may do; an administrator gives and takes it. */
 import { useState } from 'preact/hooks';
-import type { Grant, Right } from '../../src/client/types-users.js';
+import type { Grant, Right } from '../../src/client/types/types-users.js';
 import { call } from '../api/call.js';
 import { Field, into, textOf } from '../parts/field.js';
 import { Refusal } from '../parts/notices.js';
-import { useAction } from '../polling.js';
-import { useSession } from '../session.js';
+import { useAction } from '../base/polling.js';
+import { useSession } from '../base/session.js';
 
 /** Each right in words, with what it is a right to. */
 const RIGHTS: Readonly<Record<Exclude<Right, 'unknown'>, string>> = {

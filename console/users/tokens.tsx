@@ -1,11 +1,11 @@
 /** The tokens of a user. A new one is shown once, and never again. */
-import type { UserDescription } from '../../src/client/types-users.js';
+import type { UserDescription } from '../../src/client/types/types-users.js';
 import { call } from '../api/call.js';
 import { CopyButton } from '../parts/command.js';
 import { Notice, Refusal } from '../parts/notices.js';
-import { useAction } from '../polling.js';
-import { useSession } from '../session.js';
-import { dateTime } from '../words.js';
+import { useAction } from '../base/polling.js';
+import { useSession } from '../base/session.js';
+import { dateTime } from '../base/words.js';
 
 interface TokensProps {
   readonly user: string;

@@ -1,14 +1,14 @@
 /** Users, what each may do, and their tokens. */
 import { useState } from 'preact/hooks';
-import type { UserDescription } from '../../src/client/types-users.js';
+import type { UserDescription } from '../../src/client/types/types-users.js';
 import { call } from '../api/call.js';
 import { Command } from '../parts/command.js';
 import { Field, into } from '../parts/field.js';
 import { Loaded, Notice, Refusal } from '../parts/notices.js';
-import { useAction, usePolled } from '../polling.js';
-import { useSession } from '../session.js';
-import { commandLine } from '../shell.js';
-import { size } from '../words.js';
+import { useAction, usePolled } from '../base/polling.js';
+import { useSession } from '../base/session.js';
+import { commandLine } from '../base/shell.js';
+import { size } from '../base/words.js';
 import { Grants } from './grants.js';
 import { Tokens } from './tokens.js';
 

@@ -6,10 +6,10 @@ import { decodeMembership } from '../../src/raft/membership.js';
 import { asLogIndex, type Entry, ENTRY_KIND, type EntryKind, type LogIndex } from '../../src/raft/types.js';
 import { decodeRecordBatch } from '../../src/records/batch-decode.js';
 import { readBatchHeader } from '../../src/records/batch-header.js';
-import type { GroupLog } from '../../src/storage/group-log.js';
-import { DamagedSegmentError } from '../../src/storage/storage-errors.js';
+import type { GroupLog } from '../../src/storage/raft-log/group-log.js';
 import type { ReplicaChange, ReplicaView } from './replica-view.js';
 import { holds } from './violation.js';
+import { DamagedSegmentError } from '../../src/storage/format/damaged-segment-error.js';
 
 /** The consumer group whose offsets clients commit. */
 export const CONSUMER_GROUP = 'readers';

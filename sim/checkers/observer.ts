@@ -4,7 +4,7 @@ import type { Broker } from '../../src/broker/broker.js';
 import { configInForce, isCompacted } from '../../src/cluster/topic-config.js';
 import type { Message } from '../../src/raft/messages.js';
 import { asGroupId, type BrokerId, type GroupId } from '../../src/raft/types.js';
-import type { RecoveredGroup } from '../../src/storage/journal-replay.js';
+import type { RecoveredGroup } from '../../src/storage/journal/journal-replay.js';
 import type { SimDisk } from '../disk.js';
 import type { SimProcess } from '../process.js';
 import { Committed } from './committed.js';

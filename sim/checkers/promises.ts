@@ -6,7 +6,7 @@
 
 import type { Message } from '../../src/raft/messages.js';
 import { asGroupId, asLogIndex, type GroupId } from '../../src/raft/types.js';
-import type { RecoveredGroup } from '../../src/storage/journal-replay.js';
+import type { RecoveredGroup } from '../../src/storage/journal/journal-replay.js';
 import type { DurableImage, JournalPlace, SyncedGroup } from '../durable-image.js';
 import type { SimProcess } from '../process.js';
 import type { ReplicaView } from './replica-view.js';

@@ -1,6 +1,6 @@
 /** What the checkers remember of one replica in one life of its broker, from one event to the next. */
 
-import type { RaftGroup } from '../../src/broker/raft-group.js';
+import type { RaftGroup } from '../../src/broker/multiraft/raft-group.js';
 import type { Role } from '../../src/raft/state.js';
 import { asLogIndex, type BrokerId, type GroupId } from '../../src/raft/types.js';
 

@@ -4,7 +4,7 @@
  * without a quorum yields.
  */
 
-import { LIMITS } from '../../src/broker/limits.js';
+import { LIMITS } from '../../src/broker/base/limits.js';
 import { DEFAULT_RAFT_TUNING } from '../../src/raft/config.js';
 import type { BrokerId } from '../../src/raft/types.js';
 import type { Network } from '../network.js';

@@ -1,6 +1,6 @@
 /** A member as the SDK's consumers are: it is there while its stream is, and the broker assigns. */
 
-import type { Share as ToldShare } from '../../src/service/group-stream.js';
+import type { Share as ToldShare } from '../../src/service/groups/group-stream.js';
 import type { ClientStream } from '../client-stream.js';
 import { TOPIC } from '../producers.js';
 import {

@@ -1,8 +1,8 @@
 /** What an injected bug is: one defect, put in through a port or as another core, that checkers must find. */
 
-import type { RaftFactory } from '../../src/broker/raft-group-factory.js';
-import type { FileSystem } from '../../src/storage/file-system.js';
+import type { FileSystem } from '../../src/storage/fs/file-system.js';
 import type { DiskLie } from '../disk.js';
+import type { RaftFactory } from '../../src/broker/base/broker-options.js';
 
 export interface InjectedBug {
   readonly name: string;

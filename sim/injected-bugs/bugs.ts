@@ -1,6 +1,6 @@
 /** All injected bugs, each with its class, the checkers that may find it, and its bound. */
 import type { Raft } from '../../src/raft/raft.js';
-import type { FileSystem, StorageFile } from '../../src/storage/file-system.js';
+import type { FileSystem, StorageFile } from '../../src/storage/fs/file-system.js';
 import { newCutsBehindAppends } from './core-that-cuts.js';
 import {
   AppliesEarly,

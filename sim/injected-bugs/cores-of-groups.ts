@@ -1,6 +1,6 @@
 /** Partitions that are wrong about the generations of consumer groups. Each has one defect; production code has none of them. */
 
-import type { PartitionHost } from '../../src/broker/partition-host.js';
+import type { PartitionHost } from '../../src/broker/partition/partition-host.js';
 import type { ConsumerGroupOffset } from '../../src/log/consumer-group-offset.js';
 import { asLogIndex } from '../../src/raft/types.js';
 import { asOffset } from '../../src/records/offset.js';

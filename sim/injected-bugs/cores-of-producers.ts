@@ -1,10 +1,10 @@
 /** State machines that are wrong about idempotent producers. Each has one defect; production code has none of them. */
 
-import { PartitionHost } from '../../src/broker/partition-host.js';
-import type { RaftFactory } from '../../src/broker/raft-group-factory.js';
+import { PartitionHost } from '../../src/broker/partition/partition-host.js';
 import { decodePartitionSnapshot, encodePartitionSnapshot } from '../../src/log/partition-snapshot.js';
 import type { ProducerHeader, ProducerState, SequenceVerdict } from '../../src/log/producer-state.js';
 import { Raft } from '../../src/raft/raft.js';
+import type { RaftFactory } from '../../src/broker/base/broker-options.js';
 
 /** A core whose partition is spoilt when the group is made. */
 export function spoiling(spoil: (producers: ProducerState, partition: PartitionHost) => void): RaftFactory {

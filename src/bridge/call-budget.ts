@@ -1,5 +1,5 @@
 /** Owns how long one message may take: all its SDK calls together stay below the asker's patience. */
-import type { CallOptions } from '../client/types.js';
+import type { CallOptions } from '../client/types/types.js';
 
 /** Time for all SDK calls of one message. Maelstrom gives up after 5000 ms. */
 export const CALL_TIMEOUT_MS = 4000;

@@ -3,7 +3,7 @@
  * auto.create.topics.enable does. Remembers nothing but creations under way.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import type { BellwetherClient, CallOptions, PartitionRef } from '../client/types.js';
+import type { BellwetherClient, CallOptions, PartitionRef } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import type { CallBudget } from './call-budget.js';
 import { isUnknownTopic } from './maelstrom-errors.js';

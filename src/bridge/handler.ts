@@ -1,6 +1,6 @@
 /** Owns the shape of a handler: one message type, its checked body, one reply. */
 import type { z } from 'zod';
-import type { BellwetherClient } from '../client/types.js';
+import type { BellwetherClient } from '../client/types/types.js';
 import type { CallBudget } from './call-budget.js';
 import type { Request } from './envelope.js';
 import type { FirstUse } from './first-use.js';

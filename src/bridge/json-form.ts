@@ -5,7 +5,7 @@
  * UTF-8, because people read these lines and both forms parse to the same value. What could not be
  * UTF-8, half of a surrogate pair, is escaped, and so are control characters: a line stays one line.
  */
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { isJsonSpace, literalEnd, stringEnd } from './json-source.js';
 
 /** Valid JSON text to be written as it is, but for the white space between its tokens. */

@@ -2,7 +2,7 @@
  * Finds the exact source text of a member in JSON text, so that numbers which JavaScript would round
  * come back as they went in. The text must be one that JSON.parse accepts; nothing here recurses.
  */
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 
 interface Span {
   /** Index of the first character of the value. */

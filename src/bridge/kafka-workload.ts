@@ -2,10 +2,10 @@
  * Owns what the four messages of Maelstrom's kafka workload share: a key is a topic with one
  * partition, and one consumer group commits. Source: Maelstrom doc/workloads.md, "Workload: Kafka".
  */
-import type { BellwetherClient, CommittedOffset, PartitionRef } from '../client/types.js';
+import type { BellwetherClient, CommittedOffset, PartitionRef } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
-import { inTurns } from '../in-turns.js';
-import { invariant } from '../invariant.js';
+import { inTurns } from '../base/in-turns.js';
+import { invariant } from '../base/invariant.js';
 import type { CallBudget } from './call-budget.js';
 import { handler, type HandlerContext } from './handler.js';
 import type { Json } from './json-form.js';

@@ -1,6 +1,6 @@
 /** Owns how a key of Maelstrom's kafka workload becomes a topic of its own, with one partition. */
 
-import { TOPIC_NAME_CHARACTERS_MAX } from '../limits.js';
+import { TOPIC_NAME_CHARACTERS_MAX } from '../base/limits.js';
 
 const TOPIC_PREFIX = 'maelstrom.';
 const PLAIN_CHARACTER = /^[A-Za-z0-9-]$/;

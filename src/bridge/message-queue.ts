@@ -2,7 +2,7 @@
  * Owns the order of messages: those of one source one after the other, those of different sources at
  * once, up to a bound. Knows nothing of what the messages say.
  */
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 
 /** Messages in flight. Tasks must not reject. */
 export class MessageQueue {

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { isObject } from './envelope.js';
 import { BridgeError, MAELSTROM_CODE } from './maelstrom-errors.js';
 import { topicOfKey } from './maelstrom-topic.js';
-import { BROKERS_MAX, FETCH_RECORDS_MAX, INT32_MAX, TOPIC_NAME_CHARACTERS_MAX } from '../limits.js';
+import { BROKERS_MAX, FETCH_RECORDS_MAX, INT32_MAX, TOPIC_NAME_CHARACTERS_MAX } from '../base/limits.js';
 
 /** Most keys in one message, and most topics: what one SDK call takes. */
 export const KEYS_MAX = 1000;

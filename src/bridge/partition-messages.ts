@@ -1,5 +1,5 @@
 /** The messages about partitions: who leads, moving that, writing and reading. */
-import type { ConsumedRecord, FetchOptions, PartitionInfo } from '../client/types.js';
+import type { ConsumedRecord, FetchOptions, PartitionInfo } from '../client/types/types.js';
 import { handler } from './handler.js';
 import type { JsonObject } from './json-form.js';
 import {

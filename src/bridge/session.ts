@@ -1,5 +1,5 @@
 /** Owns what `init` sets up, once: the node's name and the cluster behind it. */
-import type { BellwetherClient } from '../client/types.js';
+import type { BellwetherClient } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import type { Request } from './envelope.js';
 import { FirstUse } from './first-use.js';

@@ -11,39 +11,39 @@ import type { PartitionAssignment } from '../cluster/cluster-types.js';
 import { ForgottenError } from '../raft/forgotten.js';
 import type { Message } from '../raft/messages.js';
 import { asLogIndex, type BrokerId, type GroupId } from '../raft/types.js';
-import { Announcer } from './announcer.js';
-import { Balancer } from './balancer.js';
-import type { BrokerOptions, BrokerParts, Decompress } from './broker-options.js';
-import { Callers } from './callers.js';
-import { ClientStreams } from './client-streams.js';
-import { CLUSTER_GROUP, CLUSTER_SUBJECT, ClusterHost } from './cluster-host.js';
-import { type DiskWatch, diskWatchOf } from './disk-watch.js';
-import { Drain } from './drain.js';
-import { PeerCalls } from './peer-calls.js';
-import { Failover } from './failover.js';
-import { FeatureLevels } from './feature-levels.js';
-import { RaftGroupFactory, type GroupSpec } from './raft-group-factory.js';
+import { Announcer } from './leadership/announcer.js';
+import { Balancer } from './leadership/balancer.js';
+import type { BrokerOptions, BrokerParts, Decompress } from './base/broker-options.js';
+import { Callers } from './admission/callers.js';
+import { ClientStreams } from './admission/client-streams.js';
+import { CLUSTER_GROUP, CLUSTER_SUBJECT, ClusterHost } from './metadata/cluster-host.js';
+import { type DiskWatch, diskWatchOf } from './health/disk-watch.js';
+import { Drain } from './leadership/drain.js';
+import { PeerCalls } from './peers/peer-calls.js';
+import { Failover } from './leadership/failover.js';
+import { FeatureLevels } from './metadata/feature-levels.js';
+import { RaftGroupFactory, type GroupSpec } from './multiraft/raft-group-factory.js';
 import { RaftGroupEvents } from './raft-group-events.js';
-import type { RaftGroup } from './raft-group.js';
-import { UnknownFormError, unknownFormIn } from './known-forms.js';
-import { LeaderTable } from './leader-table.js';
-import { diverged, type Leaving, outgrown } from './leaving.js';
-import { LIMITS } from './limits.js';
+import type { RaftGroup } from './multiraft/raft-group.js';
+import { UnknownFormError, unknownFormIn } from './base/known-forms.js';
+import { LeaderTable } from './base/leader-table.js';
+import { diverged, type Leaving, outgrown } from './health/leaving.js';
+import { LIMITS } from './base/limits.js';
 import { BrokerMetrics } from '../metrics/broker-metrics.js';
 import { MetadataFollower } from './metadata-follower.js';
-import { HeldWrites } from './held-writes.js';
-import { Liveness } from './liveness.js';
-import { Outbox } from './outbox.js';
-import { Parking } from './parking.js';
-import type { PartitionHost } from './partition-host.js';
-import type { Partitions } from './partitions.js';
-import { type Peers, peersOf } from './peers.js';
-import { allOf, type Leadership, leadershipOf } from './leadership.js';
-import type { LeaderAnnouncement, PeerTransport } from './peer-port.js';
-import { ProducerIds } from './producer-ids.js';
-import { Readiness } from './readiness.js';
-import { Repairs, type Replica, replicaOf } from './repairs.js';
-import { RecordChecks } from './record-checks.js';
+import { HeldWrites } from './leadership/held-writes.js';
+import { Liveness } from './peers/liveness.js';
+import { Outbox } from './multiraft/outbox.js';
+import { Parking } from './multiraft/parking.js';
+import type { PartitionHost } from './partition/partition-host.js';
+import type { Partitions } from './partition/partitions.js';
+import { type Peers, peersOf } from './peers/peers.js';
+import { allOf, type Leadership, leadershipOf } from './leadership/leadership.js';
+import type { LeaderAnnouncement, PeerTransport } from './base/peer-port.js';
+import { ProducerIds } from './metadata/producer-ids.js';
+import { Readiness } from './health/readiness.js';
+import { Repairs, type Replica, replicaOf } from './maintenance/repairs.js';
+import { RecordChecks } from './partition/record-checks.js';
 import {
   asDefect,
   hasFailed,
@@ -52,12 +52,12 @@ import {
   notLeader,
   type Subject,
   unknownPartition,
-} from './errors.js';
-import { Scheduler } from './scheduler.js';
-import { Scrub } from './scrub.js';
-import { submitCommand } from './submit.js';
-import { VoteExchange } from './vote-exchange.js';
-import { Workload } from './workload.js';
+} from './base/errors.js';
+import { Scheduler } from './multiraft/scheduler.js';
+import { Scrub } from './maintenance/scrub.js';
+import { submitCommand } from './metadata/submit.js';
+import { VoteExchange } from './multiraft/vote-exchange.js';
+import { Workload } from './base/workload.js';
 
 export class Broker {
   readonly id: BrokerId;

@@ -11,10 +11,10 @@ import { configInForce } from '../cluster/topic-config.js';
 import { GROUPS_TOPIC } from '../groups/groups-topic.js';
 import { OTHERS, OWN_SERIES_MAX } from '../metrics/topic-traffic.js';
 import type { Broker } from './broker.js';
-import { CLUSTER_GROUP } from './cluster-host.js';
-import { LIMITS } from './limits.js';
-import type { PartitionHost } from './partition-host.js';
-import type { UnreadyReason } from './readiness.js';
+import { CLUSTER_GROUP } from './metadata/cluster-host.js';
+import { LIMITS } from './base/limits.js';
+import type { PartitionHost } from './partition/partition-host.js';
+import type { UnreadyReason } from './health/readiness.js';
 
 /** What this broker keeps of a topic. */
 export interface TopicBytes {

@@ -3,14 +3,14 @@
 import type { ClusterChange } from '../cluster/cluster-types.js';
 import type { ClusterState } from '../cluster/cluster-state.js';
 import type { BrokerId } from '../raft/types.js';
-import type { BrokerParts } from './broker-options.js';
-import type { ClusterEvents } from './cluster-host.js';
-import type { LeaderTable } from './leader-table.js';
-import { type CleanerContext, LogCleaner } from './log-cleaner.js';
-import type { Parking } from './parking.js';
-import { Partitions, type PartitionsContext } from './partitions.js';
-import { Reassignment, type ReassignmentContext } from './reassignment.js';
-import { Retention } from './retention.js';
+import type { BrokerParts } from './base/broker-options.js';
+import type { ClusterEvents } from './metadata/cluster-host.js';
+import type { LeaderTable } from './base/leader-table.js';
+import { type CleanerContext, LogCleaner } from './maintenance/log-cleaner.js';
+import type { Parking } from './multiraft/parking.js';
+import { Partitions, type PartitionsContext } from './partition/partitions.js';
+import { Reassignment, type ReassignmentContext } from './partition/reassignment.js';
+import { Retention } from './maintenance/retention.js';
 
 export interface FollowerContext extends PartitionsContext, ReassignmentContext, CleanerContext {
   state(): ClusterState;

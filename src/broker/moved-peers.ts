@@ -9,9 +9,9 @@ import type { BrokerRegistration } from '../cluster/cluster-types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import type { BrokerId } from '../raft/types.js';
 import type { Broker } from './broker.js';
-import { CLUSTER_GROUP } from './cluster-host.js';
-import { LIMITS } from './limits.js';
-import { submitCommand } from './submit.js';
+import { CLUSTER_GROUP } from './metadata/cluster-host.js';
+import { LIMITS } from './base/limits.js';
+import { submitCommand } from './metadata/submit.js';
 
 export class MovedPeers {
   readonly #broker: Broker;

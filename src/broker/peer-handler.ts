@@ -1,6 +1,6 @@
 /** What a broker does with what its peers send: the inbound side of the peer port. */
 
-import { checkNoMembers } from './group-deletion.js';
+import { checkNoMembers } from './partition/group-deletion.js';
 import { type ClusterCommand, decodeCommand } from '../cluster/commands.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import type { ConsumerGroupOffset } from '../log/consumer-group-offset.js';
@@ -15,12 +15,12 @@ import {
   type LogIndex,
 } from '../raft/types.js';
 import type { Broker } from './broker.js';
-import { cleaningOf } from './cleaned-replicas.js';
-import { CLUSTER_GROUP, spreads } from './cluster-host.js';
-import { needsRoom } from './disk-hand-over.js';
-import { LIMITS } from './limits.js';
-import type { PartitionHost } from './partition-host.js';
-import { isStopping } from './errors.js';
+import { cleaningOf } from './maintenance/cleaned-replicas.js';
+import { CLUSTER_GROUP, spreads } from './metadata/cluster-host.js';
+import { needsRoom } from './leadership/disk-hand-over.js';
+import { LIMITS } from './base/limits.js';
+import type { PartitionHost } from './partition/partition-host.js';
+import { isStopping } from './base/errors.js';
 import type {
   InGroup,
   LeaderAnnouncement,
@@ -30,7 +30,7 @@ import type {
   SubmitRequest,
   SubmitResult,
   TransferRequest,
-} from './peer-port.js';
+} from './base/peer-port.js';
 
 const EMPTY = new Uint8Array(0);
 

@@ -5,20 +5,20 @@
  */
 
 import type { BrokerId, GroupId } from '../raft/types.js';
-import type { Announcer } from './announcer.js';
-import type { Balancer } from './balancer.js';
-import type { BrokerParts } from './broker-options.js';
-import type { Clock } from './clock.js';
-import { CLUSTER_GROUP } from './cluster-host.js';
-import type { RaftGroup } from './raft-group.js';
-import type { LeaderTable } from './leader-table.js';
-import type { Leadership } from './leadership.js';
-import { LIMITS } from './limits.js';
-import type { Liveness, SuspicionCause } from './liveness.js';
-import type { Outbox } from './outbox.js';
-import { PacedGroups } from './paced-groups.js';
-import type { Scheduler } from './scheduler.js';
-import type { Workload } from './workload.js';
+import type { Announcer } from './leadership/announcer.js';
+import type { Balancer } from './leadership/balancer.js';
+import type { BrokerParts } from './base/broker-options.js';
+import type { Clock } from './base/clock.js';
+import { CLUSTER_GROUP } from './metadata/cluster-host.js';
+import type { RaftGroup } from './multiraft/raft-group.js';
+import type { LeaderTable } from './base/leader-table.js';
+import type { Leadership } from './leadership/leadership.js';
+import { LIMITS } from './base/limits.js';
+import type { Liveness, SuspicionCause } from './peers/liveness.js';
+import type { Outbox } from './multiraft/outbox.js';
+import { PacedGroups } from './multiraft/paced-groups.js';
+import type { Scheduler } from './multiraft/scheduler.js';
+import type { Workload } from './base/workload.js';
 
 export interface GroupEventsContext {
   readonly clock: Clock;

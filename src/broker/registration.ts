@@ -4,11 +4,11 @@ import type { Broker } from './broker.js';
 import { encodeCommand, type RegisterBroker } from '../cluster/commands.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { ENTRY_KIND } from '../raft/types.js';
-import { checkResult, CLUSTER_GROUP } from './cluster-host.js';
-import { LIMITS } from './limits.js';
+import { checkResult, CLUSTER_GROUP } from './metadata/cluster-host.js';
+import { LIMITS } from './base/limits.js';
 import { MovedPeers } from './moved-peers.js';
-import { asDefect } from './errors.js';
-import { submitCommand } from './submit.js';
+import { asDefect } from './base/errors.js';
+import { submitCommand } from './metadata/submit.js';
 
 /**
  * Resolves with true once the broker stands in the metadata with its present address and disk, with

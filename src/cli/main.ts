@@ -1,6 +1,6 @@
 /** The command line: all commands, and how a run ends. */
 import { Command, CommanderError } from 'commander';
-import { withClientFlags } from './client-command.js';
+import { withClientFlags } from './base/client-command.js';
 import { addBackupCommands } from './commands/backup.js';
 import { addBridgeCommand } from './commands/bridge.js';
 import { addBrokerCommand } from './commands/broker.js';
@@ -25,10 +25,10 @@ import { addUpCommand } from './commands/up.js';
 import { addTokenCommand, addUserCommand } from './commands/user.js';
 import { addVerifyCommand } from './commands/verify.js';
 import { addWatchCommand } from './commands/watch.js';
-import { OutputClosedError, processIo } from './io.js';
-import type { CliIo } from './io.js';
-import { printError } from './output.js';
-import { packageVersion } from '../version.js';
+import { OutputClosedError, processIo } from './base/io.js';
+import type { CliIo } from './base/io.js';
+import { printError } from './base/output.js';
+import { packageVersion } from '../base/version.js';
 
 /** How a run of the program ends. */
 export const EXIT_CODE = { done: 0, failed: 1, usage: 2 } as const;

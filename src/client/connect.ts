@@ -1,22 +1,22 @@
 /** Opens a client of the SDK. */
 import { BellwetherError } from '../errors/bellwether-error.js';
-import { createAdmin } from './admin.js';
-import { checkList, checkObject } from './checked-argument.js';
-import { checkNames, shown } from './checked-option.js';
-import { createConsumer } from './consumer.js';
-import { createGroupConsumer } from './group-consumer.js';
-import { fetch } from './fetch.js';
-import { explainLeader, listFailovers } from './leadership-history.js';
-import { listOffsets } from './list-offsets.js';
-import { commitOffsets, fetchOffsets } from './offsets.js';
-import { metadata, partitionFailover, partitionLeader } from './partition.js';
-import { produce } from './produce.js';
-import { createProducer } from './producer.js';
-import { checkedTimeoutMs, TIMEOUT_DEFAULT_MS } from './call-options.js';
-import { Session } from './session.js';
-import type { BellwetherClient, ConnectOptions, TlsOptions } from './types.js';
+import { createAdmin } from './admin/admin.js';
+import { checkList, checkObject } from './base/checked-argument.js';
+import { checkNames, shown } from './base/checked-option.js';
+import { createConsumer } from './consumer/consumer.js';
+import { createGroupConsumer } from './consumer/group-consumer.js';
+import { fetch } from './calls/fetch.js';
+import { explainLeader, listFailovers } from './calls/leadership-history.js';
+import { listOffsets } from './calls/list-offsets.js';
+import { commitOffsets, fetchOffsets } from './calls/offsets.js';
+import { metadata, partitionFailover, partitionLeader } from './calls/partition.js';
+import { produce } from './calls/produce.js';
+import { createProducer } from './producer/producer.js';
+import { checkedTimeoutMs, TIMEOUT_DEFAULT_MS } from './base/call-options.js';
+import { Session } from './routing/session.js';
+import type { BellwetherClient, ConnectOptions, TlsOptions } from './types/types.js';
 import { Tls } from '../security/tls.js';
-import { watchLeadership } from './watch-leadership.js';
+import { watchLeadership } from './calls/watch-leadership.js';
 import { useNativeCrc32c } from '../wire/native-crc32c.js';
 
 /**

@@ -16,7 +16,7 @@ export type {
   ReplicaStanding,
   TransferResult,
   WatchLeadershipOptions,
-} from './leadership-types.js';
+} from './types/leadership-types.js';
 export type {
   Acks,
   Admin,
@@ -47,15 +47,15 @@ export type {
   TopicInfo,
   TopicSummary,
   TransferOptions,
-} from './types.js';
-export { TOPIC_CONFIG_NAMES } from './types-topic-config.js';
+} from './types/types.js';
+export { TOPIC_CONFIG_NAMES } from './types/types-topic-config.js';
 export type {
   TopicConfig,
   TopicConfigChange,
   TopicConfigEntry,
   TopicConfigName,
   TopicDescription,
-} from './types-topic-config.js';
+} from './types/types-topic-config.js';
 export type {
   CommitOptions,
   DeleteGroupOptions,
@@ -64,7 +64,7 @@ export type {
   GroupState,
   GroupSummary,
   StoredOffset,
-} from './types-offsets.js';
+} from './types/types-offsets.js';
 export type {
   BatchHandler,
   ConsumedBatch,
@@ -76,7 +76,7 @@ export type {
   MessageHandler,
   PartitionRecord,
   StartPosition,
-} from './types-consumer.js';
+} from './types/types-consumer.js';
 export type {
   AppendedRange,
   Compression,
@@ -86,8 +86,8 @@ export type {
   ProducerOptions,
   RecordPlace,
   SettledRange,
-} from './types-producer.js';
-export type { Grant, NewToken, Right, UserAdmin, UserDescription, UserList } from './types-users.js';
+} from './types/types-producer.js';
+export type { Grant, NewToken, Right, UserAdmin, UserDescription, UserList } from './types/types-users.js';
 export type {
   BrokerDescription,
   BrokerStopCheck,
@@ -101,4 +101,4 @@ export type {
   Replication,
   ReplicationMember,
   UnreadyReason,
-} from './types-cluster.js';
+} from './types/types-cluster.js';

@@ -3,7 +3,7 @@
  * report. Pure.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import type { Membership } from '../raft/membership.js';
 import { asLogIndex, type BrokerId, type LogIndex } from '../raft/types.js';
 import { accepted, type ClusterTables, refused, type Verdict } from './cluster-tables.js';

@@ -10,7 +10,7 @@ import type { BrokerId } from '../raft/types.js';
 import { accepted, type ClusterTables, refused, type Verdict } from './cluster-tables.js';
 import type { BrokerRegistration, ClusterChange, ReportedMembership } from './cluster-types.js';
 import type { AddBroker, RegisterBroker } from './commands.js';
-import { BROKERS_MAX } from '../limits.js';
+import { BROKERS_MAX } from '../base/limits.js';
 
 export function registerBroker(tables: ClusterTables, command: RegisterBroker): Verdict {
   const { id, incarnation, address, peerAddress, rack } = command;

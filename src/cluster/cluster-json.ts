@@ -1,8 +1,8 @@
 /** The whole cluster metadata as plain data, for snapshots of group 0. Pure. */
 
 import { BrokerNumbers, type BrokerNumbersJson } from './broker-numbers.js';
-import { FEATURE_LEVEL_FIRST } from '../feature-level.js';
-import { invariant } from '../invariant.js';
+import { FEATURE_LEVEL_FIRST } from '../base/feature-level.js';
+import { invariant } from '../base/invariant.js';
 import { asGroupId, asLogIndex, type BrokerId } from '../raft/types.js';
 import { ClusterTables } from './cluster-tables.js';
 import {

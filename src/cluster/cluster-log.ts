@@ -4,7 +4,7 @@
  * It decides by itself when a snapshot may take the place of old commands: the state has all of their effect.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import type { Snapshot } from '../raft/log.js';
 import { decodeMembership, type Membership } from '../raft/membership.js';
 import { asLogIndex, type Entry, ENTRY_KIND, type LogIndex } from '../raft/types.js';

@@ -4,7 +4,7 @@
  * JSON with a version, as the commands: it is small, and people read it when something went wrong.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { asLogIndex, type LogIndex } from '../raft/types.js';
 import { type UnknownForm, unknownVersion } from '../raft/unknown-form.js';
 import { decodeUtf8, encodeUtf8 } from '../records/utf8.js';

@@ -1,6 +1,6 @@
 /** The cluster metadata: brokers, topics, assignments. Pure; changed only by what group 0 has committed. */
 import { BrokerNumbers } from './broker-numbers.js';
-import { unreachable } from '../invariant.js';
+import { unreachable } from '../base/invariant.js';
 import type { Membership } from '../raft/membership.js';
 import type { BrokerId, GroupId, LogIndex } from '../raft/types.js';
 import {
@@ -53,7 +53,7 @@ export class ClusterState {
     return this.#tables.clusterId;
   }
 
-  /** Feature level in force: forms of later ones are neither written nor sent (src/feature-level.ts). */
+  /** Feature level in force: forms of later ones are neither written nor sent (src/base/feature-level.ts). */
   get featureLevel(): number {
     return this.#tables.featureLevel;
   }

@@ -5,8 +5,8 @@
  */
 
 import { BrokerNumbers } from './broker-numbers.js';
-import { FEATURE_LEVEL_FIRST } from '../feature-level.js';
-import { invariant } from '../invariant.js';
+import { FEATURE_LEVEL_FIRST } from '../base/feature-level.js';
+import { invariant } from '../base/invariant.js';
 import { asGroupId, asLogIndex, type BrokerId, type GroupId } from '../raft/types.js';
 import type { CommandResult, RefusalReason } from './commands.js';
 import { standsNowhere, standsInNoMembership } from './desired.js';

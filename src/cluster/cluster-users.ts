@@ -1,6 +1,6 @@
 /** Applies the commands about users. All may be given again: each says what shall be. Pure. */
 
-import { GRANTS_MAX, TOKENS_MAX, USERS_MAX } from '../limits.js';
+import { GRANTS_MAX, TOKENS_MAX, USERS_MAX } from '../base/limits.js';
 import { accepted, type ClusterTables, refused, type Verdict } from './cluster-tables.js';
 import type { AddToken, ChangeGrants, PutUser, RemoveUser, RevokeToken } from './commands.js';
 import { isSameGrant, newUser, tokenId, type User } from './users.js';

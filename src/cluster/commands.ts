@@ -4,7 +4,7 @@
  * Stored as JSON with a version: they are few, and people read them when something went wrong.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import type { BrokerId, GroupId, LogIndex } from '../raft/types.js';
 import { type UnknownForm, unknownVersion } from '../raft/unknown-form.js';
 import { decodeUtf8, encodeUtf8 } from '../records/utf8.js';

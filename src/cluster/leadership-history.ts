@@ -5,7 +5,7 @@
  * sequence numbers are given here, as the commands are applied. A report that comes twice is kept once.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import type { GroupId } from '../raft/types.js';
 import type { FirstWriteReport, LeadershipChange, LeadershipReport } from './leadership-change.js';
 

@@ -1,6 +1,6 @@
 /** The history of leadership as plain data, for snapshots of group 0: lists, as there are many. Pure. */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { asGroupId } from '../raft/types.js';
 import { isLeadershipReport, type LeadershipChange } from './leadership-change.js';
 import { LeadershipHistory } from './leadership-history.js';

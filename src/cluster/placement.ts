@@ -7,7 +7,7 @@
  * after this leader: what a broker led falls to all others when it dies, not to one of them.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import type { BrokerId } from '../raft/types.js';
 import type { ClusterState } from './cluster-state.js';
 

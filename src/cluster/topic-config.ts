@@ -5,8 +5,8 @@
  * it, so that a default that changes in a later version changes for every topic that never asked for another.
  */
 
-import { FEATURE_LEVEL_FIRST } from '../feature-level.js';
-import { BATCH_BYTES_MAX, BROKERS_MAX, INT32_MAX } from '../limits.js';
+import { FEATURE_LEVEL_FIRST } from '../base/feature-level.js';
+import { BATCH_BYTES_MAX, BROKERS_MAX, INT32_MAX } from '../base/limits.js';
 
 /** No limit, for what is kept. */
 export const UNLIMITED = -1;

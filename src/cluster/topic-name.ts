@@ -1,6 +1,6 @@
 /** Which topic names are allowed: Kafka's rule. Pure. */
 
-import { TOPIC_NAME_CHARACTERS_MAX } from '../limits.js';
+import { TOPIC_NAME_CHARACTERS_MAX } from '../base/limits.js';
 
 const PATTERN = /^[a-zA-Z0-9._-]+$/;
 

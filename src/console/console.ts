@@ -3,7 +3,7 @@
 import type { BellwetherClient } from '../client/index.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import type { Answer, HttpCaller, HttpRequest, Site } from '../http/http-server.js';
-import type { ClusterMap } from '../service/cluster-map.js';
+import type { ClusterMap } from '../service/cluster/cluster-map.js';
 import { answerError, answerJson } from './answers.js';
 import { Clients, type ShownUser } from './clients.js';
 import { download } from './download.js';

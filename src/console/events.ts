@@ -2,7 +2,7 @@
 
 import type { BellwetherClient, LeadershipChange } from '../client/index.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
-import type { ClusterMap } from '../service/cluster-map.js';
+import type { ClusterMap } from '../service/cluster/cluster-map.js';
 
 /**
  * Pause between two looks at the map. With each something is sent, if only a comment: a page that does not read is found out by

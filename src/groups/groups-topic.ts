@@ -3,7 +3,7 @@
  * to leave out. Pure.
  */
 
-import { crc32c } from '../crc32c.js';
+import { crc32c } from '../base/crc32c.js';
 
 export const GROUPS_TOPIC = '__consumer_offsets';
 

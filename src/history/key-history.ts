@@ -1,5 +1,5 @@
 /** The history of one key, sorted and indexed: who sent what, and where each value was seen. */
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { WITNESSES_MAX } from './anomaly.js';
 import type { Assign, Operation, Poll, Send } from './types.js';
 

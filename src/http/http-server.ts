@@ -16,7 +16,7 @@ import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { TLSSocket } from 'node:tls';
-import { listenAt } from '../listen.js';
+import { listenAt } from '../net/listen.js';
 import { userOfSocket } from '../security/identity.js';
 import type { Tls } from '../security/tls.js';
 

@@ -8,13 +8,13 @@ import { TLSSocket } from 'node:tls';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { userOfSocket } from '../security/identity.js';
 import type { Service } from '../service/service.js';
-import { lendChunks } from '../socket-reads.js';
-import { METADATA, PRODUCE } from './apis.js';
-import { ConnectionWrites } from './connection-writes.js';
-import { FrameReader } from './frame-reader.js';
-import type { ClientConnection } from './handler.js';
+import { lendChunks } from '../net/socket-reads.js';
+import { METADATA, PRODUCE } from './protocol/apis.js';
+import { ConnectionWrites } from './net/connection-writes.js';
+import { FrameReader } from './net/frame-reader.js';
+import type { ClientConnection } from './handlers/handler.js';
 import { framed, messageOf, readBareToken, readRequest, type Request } from './message.js';
-import { MalformedMessageError } from './wire.js';
+import { MalformedMessageError } from './protocol/wire.js';
 
 /** Requests of one connection without an answer: it is read no further with more. */
 const UNANSWERED_MAX = 1_000;

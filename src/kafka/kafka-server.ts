@@ -2,8 +2,8 @@
 
 import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
-import { LIMITS } from '../broker/limits.js';
-import { listenAt } from '../listen.js';
+import { LIMITS } from '../broker/base/limits.js';
+import { listenAt } from '../net/listen.js';
 import type { Tls } from '../security/tls.js';
 import type { Service } from '../service/service.js';
 import { Connection } from './connection.js';

@@ -1,13 +1,13 @@
 /** A request as it came, and its answer as it goes: header, then message. */
 
-import { API_VERSIONS } from './apis.js';
-import { invariant } from '../invariant.js';
-import { KAFKA_ERROR } from './error-codes.js';
-import type { Served } from './handler.js';
-import { SASL_AUTHENTICATE } from './login-apis.js';
-import { codecOf, type Shape, type ValueOf } from './schema.js';
+import { API_VERSIONS } from './protocol/apis.js';
+import { invariant } from '../base/invariant.js';
+import { KAFKA_ERROR } from './protocol/error-codes.js';
+import type { Served } from './handlers/handler.js';
+import { SASL_AUTHENTICATE } from './protocol/login-apis.js';
+import { codecOf, type Shape, type ValueOf } from './protocol/schema.js';
 import { SERVED } from './served.js';
-import { MalformedMessageError, WireReader, WireWriter } from './wire.js';
+import { MalformedMessageError, WireReader, WireWriter } from './protocol/wire.js';
 
 export interface Request {
   readonly served: Served;

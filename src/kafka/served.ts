@@ -20,7 +20,7 @@ import {
 } from './handlers/partitions.js';
 import { produce } from './handlers/produce.js';
 import { createTopics, deleteTopics } from './handlers/topics.js';
-import type { Served } from './handler.js';
+import type { Served } from './handlers/handler.js';
 
 const ALL: readonly Served[] = [
   produce,

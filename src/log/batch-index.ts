@@ -7,7 +7,7 @@
  * Of batches that stand in segments only spans are kept, one for each segment: a span counts as one batch.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { asLogIndex, type LogIndex } from '../raft/types.js';
 import { asOffset, type Offset } from '../records/offset.js';
 

@@ -7,7 +7,7 @@
  * replica, and a member that was replaced can never set the offset back.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import type { LogIndex } from '../raft/types.js';
 import type { ByteCursor } from '../records/byte-cursor.js';
 import { asOffset, type Offset } from '../records/offset.js';

@@ -1,6 +1,6 @@
 /** The payload of a Raft entry of kind DELETE_RECORDS: up to where a partition's records are deleted. Pure. */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { ByteCursor, MalformedBytesError } from '../records/byte-cursor.js';
 import { asOffset, type Offset } from '../records/offset.js';
 import { readVarlong, varlongSize, writeVarlong } from '../records/varint.js';

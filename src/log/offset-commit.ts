@@ -1,6 +1,6 @@
 /** The payload of a Raft entry of kind COMMIT_OFFSETS: one consumer group's offset in this partition. Pure. */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { ByteCursor, MalformedBytesError } from '../records/byte-cursor.js';
 import { decodeUtf8, utf8Size, writeUtf8 } from '../records/utf8.js';
 import { readVarint, varintSize, writeVarint } from '../records/varint.js';

@@ -3,7 +3,7 @@
  * are of which it keeps spans only. Pure.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { asLogIndex, type LogIndex } from '../raft/types.js';
 import { type UnknownForm, unknownVersion } from '../raft/unknown-form.js';
 import { ByteCursor } from '../records/byte-cursor.js';

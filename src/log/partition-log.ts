@@ -13,7 +13,7 @@
  * batches behind the snapshot are still to come.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import type { Snapshot } from '../raft/log.js';
 import { asLogIndex, type Entry, ENTRY_KIND, type LogIndex } from '../raft/types.js';
 import { endOffsetOf, readBatchHeader } from '../records/batch-header.js';

@@ -6,7 +6,7 @@
  * wanted.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { asLogIndex, type LogIndex } from '../raft/types.js';
 import { type UnknownForm, unknownVersion } from '../raft/unknown-form.js';
 import { ByteCursor, MalformedBytesError } from '../records/byte-cursor.js';

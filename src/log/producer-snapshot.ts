@@ -1,6 +1,6 @@
 /** What a partition knows of its producers as bytes, for its snapshot (partition-snapshot.ts). Pure. */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { asTerm } from '../raft/types.js';
 import type { ByteCursor } from '../records/byte-cursor.js';
 import { asOffset } from '../records/offset.js';

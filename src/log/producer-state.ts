@@ -7,7 +7,7 @@
  * when they are truncated nothing has to be undone.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import type { LogIndex, Term } from '../raft/types.js';
 import type { BatchHeader } from '../records/batch-header.js';
 import type { Offset } from '../records/offset.js';

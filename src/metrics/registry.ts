@@ -5,7 +5,7 @@
  * packages for it take ten times as long for either.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 
 /** What begins the name of every metric but those that Prometheus itself names. */
 const PREFIX = 'bellwether_';

@@ -11,7 +11,7 @@
  * that is committed (thesis section 4.2.2).
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { propose, type ProposeRefusal } from './leader.js';
 import { encodeMembership, type Membership } from './membership.js';
 import type { Progress } from './progress.js';

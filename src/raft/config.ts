@@ -1,6 +1,6 @@
 /** Settings of one Raft group, with their bounds. Pure: random numbers come in as a function. */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import type { BrokerId, LogIndex } from './types.js';
 
 export interface RaftTuning {

@@ -1,6 +1,6 @@
 /** Elections: pre-votes, votes, and the stickiness that protects a working leader. Pure. */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { becomeLeader } from './leader.js';
 import type { CommitClaim, VoteReply, VoteRequest } from './messages.js';
 import { voteResult } from './quorum.js';

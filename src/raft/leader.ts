@@ -1,6 +1,6 @@
 /** What a leader does: opens its term, replicates, commits, watches its quorum. Pure. */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import type { AppendReply } from './messages.js';
 import { Progress } from './progress.js';
 import { committedIndex } from './quorum.js';

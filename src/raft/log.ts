@@ -7,7 +7,7 @@
  * `EntrySource`; newer ones are held here.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { Durable } from './durable.js';
 import { decodeMembership, type Membership } from './membership.js';
 import { type MembershipAt, Memberships } from './memberships.js';

@@ -5,7 +5,7 @@
  * told in memberships.ts. Before the first such entry the membership is the one that the group was made with.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import type { BrokerId } from './types.js';
 import { type UnknownForm, unknownVersion } from './unknown-form.js';
 

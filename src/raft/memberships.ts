@@ -12,7 +12,7 @@
  * entry of the newest, which a majority of the one between them has on disk.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import type { Membership } from './membership.js';
 import type { LogIndex } from './types.js';
 

@@ -6,8 +6,8 @@
  * no more; one chunk at a time. Invariant: match < next (I16).
  */
 
-import { crc32c } from '../crc32c.js';
-import { invariant } from '../invariant.js';
+import { crc32c } from '../base/crc32c.js';
+import { invariant } from '../base/invariant.js';
 import type { Snapshot } from './log.js';
 import type { SnapshotReply } from './messages.js';
 import { asLogIndex, type LogIndex } from './types.js';

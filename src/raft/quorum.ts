@@ -1,6 +1,6 @@
 /** Quorum arithmetic over a majority of voters. Pure functions; property-tested against a slow oracle. */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import type { LogIndex } from './types.js';
 
 /** How an election stands. */

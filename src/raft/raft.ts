@@ -11,7 +11,7 @@
  * The shape is that of etcd-io/raft with asynchronous storage writes.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { type RaftConfig, validateRaftConfig } from './config.js';
 import { type ChangeResult, isCaughtUp, membershipIsKnown, proposeMembership } from './changes.js';
 import { countOwnVote, followFounder, onVoteUnanswered, startPreVote } from './election.js';

@@ -1,7 +1,7 @@
 /** The part of a snapshot that a follower has received so far. Pure. */
 
-import { crc32c } from '../crc32c.js';
-import { invariant } from '../invariant.js';
+import { crc32c } from '../base/crc32c.js';
+import { invariant } from '../base/invariant.js';
 import type { InstallSnapshot } from './messages.js';
 
 export class SnapshotReceipt {

@@ -6,7 +6,7 @@
  * are no part of it: they are the log behind the snapshot, and follow as appends.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { checkOneLeader } from './forgotten.js';
 import type { InstallSnapshot, SnapshotReply } from './messages.js';
 import type { Progress } from './progress.js';

@@ -6,7 +6,7 @@
  * timer and sends nothing.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import type { RaftConfig } from './config.js';
 import type { RaftLog } from './log.js';
 import type { SnapshotReceipt } from './snapshot-receipt.js';

@@ -1,6 +1,6 @@
 /** Gives a message to the part of the core that deals with it. Pure. */
 
-import { invariant, unreachable } from '../invariant.js';
+import { invariant, unreachable } from '../base/invariant.js';
 import { onVoteReply, onVoteRequest, startCampaign } from './election.js';
 import { onAppend } from './follower.js';
 import { onAppendReply } from './leader.js';

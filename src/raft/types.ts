@@ -1,6 +1,6 @@
 /** Words of the Raft core: terms, indexes, entries, hard state. Pure. */
-import { invariant } from '../invariant.js';
-import { INT32_MAX } from '../limits.js';
+import { invariant } from '../base/invariant.js';
+import { INT32_MAX } from '../base/limits.js';
 
 declare const brand: unique symbol;
 

@@ -1,6 +1,6 @@
 /** Makes a Kafka v2 record batch record by record, straight into the memory that is sent. Pure. */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { BATCH_HEADER_BYTES, type BatchProducer, NO_PRODUCER } from './batch-header.js';
 import { recordBodySize, stampProducer, writeBatchHeader, writeRecordBody } from './batch-encode.js';
 import type { LogRecord } from './log-record.js';

@@ -1,6 +1,6 @@
 /** Makes a Kafka v2 record batch of records (layout: batch-header.ts, record-walk.ts). Pure. */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import {
   BATCH_ATTRIBUTE,
   BATCH_CRC_START,
@@ -14,12 +14,12 @@ import {
   writeInt64,
   writeProducer,
 } from './batch-header.js';
-import { crc32c } from '../crc32c.js';
+import { crc32c } from '../base/crc32c.js';
 import type { LogRecord } from './log-record.js';
 import { NULL_SIZE } from './record-walk.js';
 import { utf8Size, writeUtf8 } from './utf8.js';
 import { varintSize, varlongSize, writeVarint, writeVarlong } from './varint.js';
-import { INT32_MAX } from '../limits.js';
+import { INT32_MAX } from '../base/limits.js';
 
 const INT16_MAX = 32_767;
 

@@ -21,7 +21,7 @@
  *       61        records (see record-walk.ts)
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { asOffset, type Offset } from './offset.js';
 
 /** Size of the header in bytes. */

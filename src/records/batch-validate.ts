@@ -9,7 +9,7 @@ import {
   type BatchHeader,
 } from './batch-header.js';
 import { MalformedBytesError } from './byte-cursor.js';
-import { crc32c } from '../crc32c.js';
+import { crc32c } from '../base/crc32c.js';
 import { NULL_SIZE, RecordWalk } from './record-walk.js';
 
 /** None, gzip, snappy, LZ4 and zstd, as Kafka numbers them. */

@@ -1,6 +1,6 @@
 /** Kafka's default partitioner: the same key goes to the same partition as with Kafka's Java client. Pure. */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 
 /** Constants of MurmurHash2 (Austin Appleby, public domain) and the seed of Kafka's Utils.murmur2. */
 const MULTIPLIER = 0x5bd1e995;

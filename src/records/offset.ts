@@ -1,6 +1,6 @@
 /** The word "offset": the position of a record in its partition. Pure. */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 
 declare const brand: unique symbol;
 

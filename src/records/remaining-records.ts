@@ -1,6 +1,6 @@
 /** Record batches of which some records go: the others keep their offsets and their times. Pure. */
 
-import { crc32c } from '../crc32c.js';
+import { crc32c } from '../base/crc32c.js';
 import { encodeRecordBatch } from './batch-encode.js';
 import {
   BATCH_ATTRIBUTE,

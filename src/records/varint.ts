@@ -6,9 +6,9 @@
  * and -n - 1 below 0. Split so, numbers up to 2^53 stay exact without bigint.
  */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { MalformedBytesError, type ByteCursor } from './byte-cursor.js';
-import { INT32_MAX } from '../limits.js';
+import { INT32_MAX } from '../base/limits.js';
 
 /** Longest varlong that holds a safe integer: 6 bits in the first byte, 7 in each other. */
 const VARLONG_BYTES_MAX = 8;

@@ -1,7 +1,7 @@
 /** Turns a handler of a bidirectional stream into a grpc-js handler, with a bounded send buffer. */
 import type { handleBidiStreamingCall, ServerDuplexStream } from '@grpc/grpc-js';
 import { BellwetherError } from '../errors/bellwether-error.js';
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { type AdapterOptions, statusOf, toClientError } from './adapt.js';
 import { checkRequest } from './bounded-request.js';
 import { callerOf, checkListener, type GrpcCaller } from './caller.js';

@@ -4,9 +4,9 @@
  * A bare async handler type-checks, but its rejection is lost and the client hangs until its deadline.
  */
 import type { handleUnaryCall, ServerUnaryCall } from '@grpc/grpc-js';
-import { LIMITS } from '../broker/limits.js';
+import { LIMITS } from '../broker/base/limits.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
-import type { CallOptions } from '../service/operation.js';
+import type { CallOptions } from '../service/call/operation.js';
 import { toServiceError, type WireError } from '../wire/status.js';
 import { checkRequest } from './bounded-request.js';
 import { callerOf, type CallerOptions, checkListener, type GrpcCaller } from './caller.js';

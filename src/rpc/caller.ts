@@ -4,7 +4,7 @@ import type { PeerCertificate, Server } from 'node:tls';
 import { ServerInterceptingCall, type ServerInterceptor, type ServerUnaryCall } from '@grpc/grpc-js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { userOf } from '../security/identity.js';
-import type { Caller } from '../service/operation.js';
+import type { Caller } from '../service/call/operation.js';
 import { ON_BEHALF_OF } from '../wire/on-behalf.js';
 import { toServiceError } from '../wire/status.js';
 import { bearerToken } from './bearer-token.js';

@@ -15,7 +15,7 @@ import {
 } from '../cluster/leadership-change.js';
 import type { TransferCause } from '../raft/messages.js';
 import type { BrokerId, GroupId, ResignationCause, Term } from '../raft/types.js';
-import { invalid } from '../service/fields.js';
+import { invalid } from '../service/call/fields.js';
 import { intField, optionalInt } from './fields.js';
 
 const MICROSECONDS_MAX = Number.MAX_SAFE_INTEGER;

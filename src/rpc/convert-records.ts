@@ -8,7 +8,7 @@ import type { StoredRecord } from '../records/log-record.js';
 import { asOffset } from '../records/offset.js';
 import { denseBatches } from '../records/remaining-records.js';
 import { utf8Size } from '../records/utf8.js';
-import { invalid } from '../service/fields.js';
+import { invalid } from '../service/call/fields.js';
 import { readableBatch, unpackedBatch } from '../wire/unpacked-batch.js';
 
 /** One batch of all the records; those without a timestamp get `nowMs`. */

@@ -1,7 +1,7 @@
 /** Fields of the wire as the service takes them: what proto3 cannot leave out, its enumerations, and numbers of Raft. */
 
 import { Acks as WireAcks, FetchFormat } from '../../gen/bellwether/v1/log_service.js';
-import type { Acks } from '../broker/partition-host.js';
+import type { Acks } from '../broker/partition/partition-host.js';
 import {
   asGroupId,
   asLogIndex,
@@ -11,7 +11,7 @@ import {
   type Term,
   TERM_MAX,
 } from '../raft/types.js';
-import { checkInt, invalid } from '../service/fields.js';
+import { checkInt, invalid } from '../service/call/fields.js';
 
 const ACKS: Readonly<Record<number, Acks>> = {
   [WireAcks.UNSPECIFIED]: 'all',

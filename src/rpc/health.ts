@@ -1,7 +1,7 @@
 /** Serves grpc.health.v1: whether this broker, and each of its public services, takes requests. */
 import type { handleServerStreamingCall, Server, UntypedServiceImplementation } from '@grpc/grpc-js';
 import { HealthImplementation } from 'grpc-health-check';
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 
 /** Full names of the services that clients may ask about, besides '' for the broker as a whole. */
 export const PUBLIC_SERVICES = [

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import type { Server } from '@grpc/grpc-js';
 import { ReflectionService } from '@grpc/reflection';
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 
 /** Protocol between brokers: of no use to clients, who cannot reach it anyway. */
 const PRIVATE_FILES = 'bellwether/raft/';

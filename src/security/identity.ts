@@ -1,7 +1,7 @@
 /** Who somebody is by the certificate that he showed. Only for certificates that were verified. */
 
 import { checkServerIdentity, type PeerCertificate, type TLSSocket } from 'node:tls';
-import { isUserName } from '../config.js';
+import { isUserName } from '../base/config.js';
 
 /**
  * The user whom a certificate names: by bellwether://user/NAME, else by its one common name. Undefined for more than one

@@ -16,7 +16,7 @@ import {
   type TlsOptions as ServerOptions,
 } from 'node:tls';
 import { type ChannelCredentials, type ChannelOptions, credentials, ServerCredentials } from '@grpc/grpc-js';
-import { socketAddress } from '../config.js';
+import { socketAddress } from '../base/config.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { HANDSHAKE_MS_MAX, Handshakes, type OnPlaintext } from './handshakes.js';
 import { readTlsFiles, type TlsFiles, type TlsSet } from './tls-files.js';

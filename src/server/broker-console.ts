@@ -2,12 +2,12 @@
 
 import { hostname } from 'node:os';
 import type { Broker } from '../broker/broker.js';
-import type { BrokerConfig } from '../broker-config.js';
-import { ANONYMOUS, splitAddress } from '../config.js';
+import type { BrokerConfig } from './broker-config.js';
+import { ANONYMOUS, splitAddress } from '../base/config.js';
 import type { Console, ConsoleOptions } from '../console/console.js';
 import type { HttpCaller, Site } from '../http/http-server.js';
 import type { Tls } from '../security/tls.js';
-import { identify } from '../service/access.js';
+import { identify } from '../service/call/access.js';
 import type { Service } from '../service/service.js';
 
 /** How long the map may take: it is told from memory. */
@@ -52,8 +52,8 @@ async function make({ broker, service, config, tls, onDefect }: ConsoleParts): P
   const [{ Console }, { clientOf }, { Session }, { TIMEOUT_DEFAULT_MS }] = await Promise.all([
     import('../console/console.js'),
     import('../client/connect.js'),
-    import('../client/session.js'),
-    import('../client/call-options.js'),
+    import('../client/routing/session.js'),
+    import('../client/base/call-options.js'),
   ]);
   /** The certificates are the broker's, which goes on with them when a client is closed. */
   const dialler = tls && { dial: (address: string) => tls.dial(address), close: () => undefined };

@@ -5,9 +5,9 @@
 
 import type { Broker } from '../broker/broker.js';
 import type { Census } from '../broker/census.js';
-import { UNREADY_REASONS } from '../broker/readiness.js';
+import { UNREADY_REASONS } from '../broker/health/readiness.js';
 import type { Registry, Sample } from '../metrics/registry.js';
-import type { Journal } from '../storage/journal.js';
+import type { Journal } from '../storage/journal/journal.js';
 
 export interface GaugeParts {
   readonly broker: Broker;

@@ -2,7 +2,7 @@
  * Decompresses record batches for brokers. Small ones at once, as a thread would take longer; the others in the threads
  * of Node, one after the other in a process and in small steps: the writes of the journal need the same few threads.
  */
-import type { Compress, Decompress } from '../broker/broker-options.js';
+import type { Compress, Decompress } from '../broker/base/broker-options.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { CODEC, type Codec, codecOf, DECOMPRESSED_BYTES_MAX, isTooLarge } from '../wire/codecs.js';
 

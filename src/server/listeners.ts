@@ -14,8 +14,8 @@ import {
   PartitionServiceService,
 } from '../../gen/bellwether/v1/partition_service.js';
 import { type UserServiceServer, UserServiceService } from '../../gen/bellwether/v1/user_service.js';
-import { LIMITS } from '../broker/limits.js';
-import { isLoopback, splitAddress } from '../config.js';
+import { LIMITS } from '../broker/base/limits.js';
+import { isLoopback, splitAddress } from '../base/config.js';
 import { KafkaServer } from '../kafka/kafka-server.js';
 import type { AdapterOptions } from '../rpc/adapt.js';
 import { APPEND_OPENING } from '../rpc/direct/frames.js';

@@ -1,10 +1,10 @@
 /** The listeners for clients that are outside of the network that the brokers share, as that of containers is one. */
 
 import type { Broker } from '../broker/broker.js';
-import type { OutsideAddresses } from '../broker/peer-port.js';
-import type { BrokerConfig } from '../broker-config.js';
+import type { OutsideAddresses } from '../broker/base/peer-port.js';
+import type { BrokerConfig } from './broker-config.js';
 import type { HealthService } from '../rpc/health.js';
-import { reachOf, withHintFor } from '../service/reach.js';
+import { reachOf, withHintFor } from '../service/call/reach.js';
 import { createService } from '../service/service.js';
 import {
   type ListenerOptions,

@@ -8,7 +8,7 @@ import {
   PerformanceObserver,
 } from 'node:perf_hooks';
 import type { Registry } from '../metrics/registry.js';
-import type { FileSystem } from '../storage/file-system.js';
+import type { FileSystem } from '../storage/fs/file-system.js';
 
 /** Pause between two looks at what is not to be had at once, and time that the delays told stand for. */
 const LOOK_MS = 10_000;

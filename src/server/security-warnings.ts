@@ -1,6 +1,6 @@
 /** What the operator of a broker should see to: said at each start, and in its health for as long as it is so. */
 
-import { type BrokerConfig, exposedListeners } from '../broker-config.js';
+import { type BrokerConfig, exposedListeners } from './broker-config.js';
 import type { Tls } from '../security/tls.js';
 
 /** Certificates that end sooner are told of. */

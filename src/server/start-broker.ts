@@ -5,15 +5,15 @@
  */
 
 import { Broker } from '../broker/broker.js';
-import type { BrokerOptions } from '../broker/broker-options.js';
-import { systemClock } from '../broker/clock.js';
-import { hasFailed, isStopping } from '../broker/errors.js';
-import { LIMITS } from '../broker/limits.js';
-import type { OutsideAddresses } from '../broker/peer-port.js';
+import type { BrokerOptions } from '../broker/base/broker-options.js';
+import { systemClock } from '../broker/base/clock.js';
+import { hasFailed, isStopping } from '../broker/base/errors.js';
+import { LIMITS } from '../broker/base/limits.js';
+import type { OutsideAddresses } from '../broker/base/peer-port.js';
 import { PeerHandler } from '../broker/peer-handler.js';
 import { register } from '../broker/registration.js';
-import type { BrokerConfig } from '../broker-config.js';
-import { socketAddress } from '../config.js';
+import type { BrokerConfig } from './broker-config.js';
+import { socketAddress } from '../base/config.js';
 import type { BellwetherError } from '../errors/bellwether-error.js';
 import { BrokerMetrics } from '../metrics/broker-metrics.js';
 import { PeerService } from '../rpc/peers/peer-service.js';
@@ -21,9 +21,9 @@ import { GrpcPeerTransport } from '../rpc/peers/peer-transport.js';
 import { isOfBroker } from '../security/identity.js';
 import { brokerFiles } from '../security/tls-files.js';
 import { Tls } from '../security/tls.js';
-import { reachOf, withHintFor } from '../service/reach.js';
+import { reachOf, withHintFor } from '../service/call/reach.js';
 import { createService, type Service } from '../service/service.js';
-import { packageVersion } from '../version.js';
+import { packageVersion } from '../base/version.js';
 import { useNativeCrc32c } from '../wire/native-crc32c.js';
 import { consoleOf } from './broker-console.js';
 import { compress, decompress } from './decompress.js';

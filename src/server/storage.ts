@@ -1,16 +1,16 @@
 /** Opens what a broker has on its disk: the data folder, and the journal in it. */
 
 import { randomUUID } from 'node:crypto';
-import { KNOWN_FORMS } from '../broker/known-forms.js';
-import { LIMITS } from '../broker/limits.js';
-import type { BrokerConfig } from '../broker-config.js';
+import { KNOWN_FORMS } from '../broker/base/known-forms.js';
+import { LIMITS } from '../broker/base/limits.js';
+import type { BrokerConfig } from './broker-config.js';
 import type { BrokerMetrics } from '../metrics/broker-metrics.js';
 import type { GroupId } from '../raft/types.js';
 import { type DataDirectory, openDataDirectory } from '../storage/data-directory.js';
-import { lockDirectory } from '../storage/directory-lock.js';
-import type { RecoveredGroup } from '../storage/journal-replay.js';
-import { Journal } from '../storage/journal.js';
-import { createNodeFileSystem } from '../storage/node-file-system.js';
+import { lockDirectory } from '../storage/fs/directory-lock.js';
+import type { RecoveredGroup } from '../storage/journal/journal-replay.js';
+import { Journal } from '../storage/journal/journal.js';
+import { createNodeFileSystem } from '../storage/fs/node-file-system.js';
 import type { Closers } from './listeners.js';
 
 export interface StorageOptions {

@@ -4,14 +4,14 @@
  */
 
 import type { Broker } from '../broker/broker.js';
-import { asDefect } from '../broker/errors.js';
+import { asDefect } from '../broker/base/errors.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
-import { type Access, accessOf } from './access.js';
-import { addBroker, checkBrokerStop, listBrokers, removeBroker, replaceBroker } from './brokers.js';
-import { clusterMap } from './cluster-map.js';
-import { describeCluster, describeHealth, describeMembers, metadata } from './cluster.js';
-import { consume } from './consume.js';
-import { commitOffsets, deleteOffsets, fetchOffsets } from './consumer-groups.js';
+import { type Access, accessOf } from './call/access.js';
+import { addBroker, checkBrokerStop, listBrokers, removeBroker, replaceBroker } from './cluster/brokers.js';
+import { clusterMap } from './cluster/cluster-map.js';
+import { describeCluster, describeHealth, describeMembers, metadata } from './cluster/cluster.js';
+import { consume } from './records/consume.js';
+import { commitOffsets, deleteOffsets, fetchOffsets } from './groups/consumer-groups.js';
 import {
   explainLeader,
   listFailovers,
@@ -19,17 +19,17 @@ import {
   partitionLeader,
   transferLeadership,
   watchLeadership,
-} from './leadership.js';
-import { openGroupStream } from './group-stream.js';
-import { measured } from './measured.js';
-import { beginLogin, followLogin } from './login.js';
-import type { Call, Caller, CallOptions } from './operation.js';
-import { type Reach, reachOf, type Side } from './reach.js';
-import { openProduceStream } from './produce-stream.js';
-import { type Rule, RIGHTS_ASKED } from './rights.js';
-import { deleteRecords, fetch, initProducer, listOffset, produce } from './records.js';
-import { fetchPartitions } from './fetch-partitions.js';
-import { listGroups } from './group-list.js';
+} from './cluster/leadership.js';
+import { openGroupStream } from './groups/group-stream.js';
+import { measured } from './call/measured.js';
+import { beginLogin, followLogin } from './auth/login.js';
+import type { Call, Caller, CallOptions } from './call/operation.js';
+import { type Reach, reachOf, type Side } from './call/reach.js';
+import { openProduceStream } from './records/produce-stream.js';
+import { type Rule, RIGHTS_ASKED } from './call/rights.js';
+import { deleteRecords, fetch, initProducer, listOffset, produce } from './records/records.js';
+import { fetchPartitions } from './records/fetch-partitions.js';
+import { listGroups } from './groups/group-list.js';
 import {
   commitAsMember,
   committedOffsets,
@@ -43,16 +43,16 @@ import {
   leaveGroup,
   listMembers,
   syncGroup,
-} from './group-membership.js';
+} from './groups/group-membership.js';
 import {
   cancelReassignment,
   describeLogs,
   describeReplication,
   listReassignments,
   reassignPartition,
-} from './replicas.js';
-import { lookUpTopics } from './topic-lookup.js';
-import { addUser, changeGrants, createToken, listUsers, removeUser, revokeToken } from './users.js';
+} from './cluster/replicas.js';
+import { lookUpTopics } from './topics/topic-lookup.js';
+import { addUser, changeGrants, createToken, listUsers, removeUser, revokeToken } from './auth/users.js';
 import {
   addPartitions,
   alterTopicConfig,
@@ -60,7 +60,7 @@ import {
   deleteTopic,
   describeTopic,
   listTopics,
-} from './topics.js';
+} from './topics/topics.js';
 
 /** Refused by a broker that has failed or stops. */
 const OPERATIONS = {

@@ -7,14 +7,14 @@
  * journal/       see journal.ts
  * ```
  */
-import type { DirectoryLock } from './directory-lock.js';
-import type { FileSystem } from './file-system.js';
-import { createJournalFile, FILE_HEADER_BYTES, listJournalFiles } from './journal-file.js';
-import { journalHoldsFrames } from './journal-recovery.js';
-import { attempt, endMissing, listNames, ofAnotherRelease, storageCorrupt } from './storage-errors.js';
-import { probeWritable, usable } from './usable-directory.js';
+import type { DirectoryLock } from './fs/directory-lock.js';
+import type { FileSystem } from './fs/file-system.js';
+import { createJournalFile, FILE_HEADER_BYTES, listJournalFiles } from './format/journal-file.js';
+import { journalHoldsFrames } from './journal/journal-recovery.js';
+import { attempt, endMissing, listNames, ofAnotherRelease, storageCorrupt } from './fs/storage-errors.js';
+import { probeWritable, usable } from './fs/usable-directory.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
-import { FEATURE_LEVEL, FEATURE_LEVEL_FIRST } from '../feature-level.js';
+import { FEATURE_LEVEL, FEATURE_LEVEL_FIRST } from '../base/feature-level.js';
 import type { BrokerId } from '../raft/types.js';
 
 const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;

@@ -6,8 +6,8 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { LeaderBalanceConfig } from '../broker-config.js';
-import { DEFAULT_CLUSTER_NAME } from '../config.js';
+import type { LeaderBalanceConfig } from '../server/broker-config.js';
+import { DEFAULT_CLUSTER_NAME } from '../base/config.js';
 import type { BellwetherError } from '../errors/bellwether-error.js';
 import { brokerFolder, localCertificates, type UserFiles } from '../security/certificate-folder.js';
 import { bindBroker, type BoundBroker, type LogLevel, type RunningBroker } from '../server/start-broker.js';

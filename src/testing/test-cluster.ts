@@ -1,12 +1,12 @@
 /** The entry point `bellwether/testing`: a cluster in this process for the tests of a program that uses one. */
 import { connect } from '../client/connect.js';
-import { checkedChoice, checkedOption, checkNames } from '../client/checked-option.js';
-import type { BellwetherClient, ConnectOptions, TlsOptions } from '../client/types.js';
+import { checkedChoice, checkedOption, checkNames } from '../client/base/checked-option.js';
+import type { BellwetherClient, ConnectOptions, TlsOptions } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { startEmbeddedCluster } from './embedded-cluster.js';
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import type { EmbeddedBroker, EmbeddedCluster } from './embedded-cluster.js';
-import { BROKERS_MAX } from '../limits.js';
+import { BROKERS_MAX } from '../base/limits.js';
 
 /** Options of `startCluster`. */
 export interface TestClusterOptions {

@@ -1,5 +1,5 @@
 /** A list of numbers that grows without being copied and takes 8 bytes for each. */
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 
 /** Numbers in one block. */
 const BLOCK_LENGTH = 4_096;

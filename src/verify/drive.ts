@@ -1,5 +1,5 @@
 /** The few things that verify does to a cluster, each in the ways in which the SDK can do it. */
-import type { BellwetherClient, PartitionRef } from '../client/types.js';
+import type { BellwetherClient, PartitionRef } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 
 export interface ReadOptions {

@@ -1,5 +1,5 @@
 /** Counts how often leadership of a topic went from one broker to another, while it goes on. */
-import type { BellwetherClient } from '../client/types.js';
+import type { BellwetherClient } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 
 export interface FailoverCount {

@@ -1,6 +1,6 @@
 /** Reads every partition once more from its beginning to its end: at the leader, then at each replica. */
 import { setTimeout as pause } from 'node:timers/promises';
-import type { PartitionRef } from '../client/types.js';
+import type { PartitionRef } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import type { Reader } from './drive.js';
 import type { Recorder } from './recorder.js';

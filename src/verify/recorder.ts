@@ -1,8 +1,8 @@
 /** Does what clients do, and writes down what they were told: the history of all partitions, and its counts. */
-import type { PartitionRef } from '../client/types.js';
+import type { PartitionRef } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import type { ReadRecord, SendOutcome } from '../history/types.js';
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import type { ReadOptions, Reader, Writer } from './drive.js';
 import { Outages } from './outages.js';
 import { PartitionHistory } from './partition-history.js';

@@ -1,7 +1,7 @@
 /** One run of verify from its topic to its verdict: write, read, break, mend, read all back, judge. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect } from '../client/connect.js';
-import type { BellwetherClient, PartitionRef, TlsOptions } from '../client/types.js';
+import type { BellwetherClient, PartitionRef, TlsOptions } from '../client/types/types.js';
 import { callWriter, producerWriter, reader } from './drive.js';
 import { countFailovers } from './failover-count.js';
 import { readReplica, readToEnd } from './read-back.js';

@@ -1,7 +1,7 @@
 /** Writers and readers at work on all partitions, until told to stop. */
 import { setMaxListeners } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
-import type { PartitionRef } from '../client/types.js';
+import type { PartitionRef } from '../client/types/types.js';
 import type { Reader, ReadOptions, Writer } from './drive.js';
 import { Pace } from './pace.js';
 import type { Recorder } from './recorder.js';

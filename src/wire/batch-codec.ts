@@ -6,7 +6,7 @@
  */
 
 import { ConsumeResponse, FetchResponse } from '../../gen/bellwether/v1/log_service.js';
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import {
   asBuffer,
   numberFieldSize,

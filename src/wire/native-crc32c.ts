@@ -1,5 +1,5 @@
-import { computeCrc32cBy } from '../crc32c.js';
-import { nativeCrc } from '../native-crc.js';
+import { computeCrc32cBy } from '../base/crc32c.js';
+import { nativeCrc } from '../base/native-crc.js';
 
 /** Has CRC-32C computed by the processor's own instructions, where the package for it is there. @returns Whether it is. */
 export function useNativeCrc32c(): boolean {

@@ -12,7 +12,7 @@ import {
   ProduceStreamRequest,
   ProduceStreamResponse,
 } from '../../gen/bellwether/v1/log_service.js';
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 import { ProtoReader } from './proto-reader.js';
 import { asBuffer, numberFieldSize, writeNumberField } from './protobuf.js';
 

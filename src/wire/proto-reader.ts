@@ -7,7 +7,7 @@
  * it is refused; so the two never differ.
  */
 
-import { INT32_MAX, TOPIC_NAME_CHARACTERS_MAX } from '../limits.js';
+import { INT32_MAX, TOPIC_NAME_CHARACTERS_MAX } from '../base/limits.js';
 
 /** Bytes of the longest varint that is read here: numbers below 2^49. */
 const VARINT_BYTES_MAX = 7;

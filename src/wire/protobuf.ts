@@ -1,6 +1,6 @@
 /** The parts of protobuf's wire format that hand-made encoders of hot paths are built of. */
 
-import { invariant } from '../invariant.js';
+import { invariant } from '../base/invariant.js';
 
 /** Bytes of an unsigned varint, not zigzag as Kafka's; up to 2^53 - 1. */
 export function varintSize(value: number): number {

@@ -4,7 +4,7 @@
  */
 
 import { connect } from 'node:net';
-import { socketAddress } from '../config.js';
+import { socketAddress } from '../base/config.js';
 
 export type ProbeResult = 'refused' | 'answered' | 'silent';
 

@@ -6,9 +6,9 @@ import type {
   ConsumedRecord,
   PartitionInfo,
   PartitionRef,
-} from '../../src/client/types.js';
-import type { StoredOffset } from '../../src/client/types-offsets.js';
-import { toLogRecord } from '../../src/client/outgoing.js';
+} from '../../src/client/types/types.js';
+import type { StoredOffset } from '../../src/client/types/types-offsets.js';
+import { toLogRecord } from '../../src/client/records/outgoing.js';
 import { BellwetherError, type Reason } from '../../src/errors/bellwether-error.js';
 
 /** One SDK call that was made. */

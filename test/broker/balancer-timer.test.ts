@@ -1,12 +1,13 @@
 /** What the balance costs and when it acts: one leader, a clock moved by hand, a follower that is preferred. */
 
 import { beforeEach, expect, it } from 'vitest';
-import { Balancer, type LeaderBalance } from '../../src/broker/balancer.js';
-import { LeaderTable } from '../../src/broker/leader-table.js';
-import { LIMITS } from '../../src/broker/limits.js';
+import { Balancer } from '../../src/broker/leadership/balancer.js';
+import { LeaderTable } from '../../src/broker/base/leader-table.js';
+import { LIMITS } from '../../src/broker/base/limits.js';
 import { ClusterState } from '../../src/cluster/cluster-state.js';
 import { ENTRY_KIND } from '../../src/raft/types.js';
 import { Replica, VOTERS } from './replica.js';
+import type { LeaderBalance } from '../../src/broker/base/broker-options.js';
 
 const COOL_DOWN_MS = 10_000;
 

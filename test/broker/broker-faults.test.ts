@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { CLUSTER_GROUP } from '../../src/broker/cluster-host.js';
-import { LIMITS } from '../../src/broker/limits.js';
+import { CLUSTER_GROUP } from '../../src/broker/metadata/cluster-host.js';
+import { LIMITS } from '../../src/broker/base/limits.js';
 import { DEFAULT_RAFT_TUNING } from '../../src/raft/config.js';
 import { asGroupId, asTerm, type BrokerId } from '../../src/raft/types.js';
 import { append, entry, voteRequest } from '../raft/make.js';

@@ -5,7 +5,7 @@
 
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
-import { CLUSTER_GROUP } from '../../src/broker/cluster-host.js';
+import { CLUSTER_GROUP } from '../../src/broker/metadata/cluster-host.js';
 import type { GroupId } from '../../src/raft/types.js';
 import { type Member, MiniCluster } from './mini-cluster.js';
 

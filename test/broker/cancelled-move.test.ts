@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Reassignment } from '../../src/broker/reassignment.js';
+import { Reassignment } from '../../src/broker/partition/reassignment.js';
 import type { PartitionAssignment } from '../../src/cluster/cluster-types.js';
 import type { MembershipChanged } from '../../src/cluster/commands.js';
 import { asLogIndex, type BrokerId } from '../../src/raft/types.js';

@@ -1,7 +1,7 @@
 /** What is counted of a cluster, and when a broker that has started counts as ready. */
 import { afterEach, describe, expect, it } from 'vitest';
 import { Census } from '../../src/broker/census.js';
-import { LIMITS } from '../../src/broker/limits.js';
+import { LIMITS } from '../../src/broker/base/limits.js';
 import { ask } from '../service/tester.js';
 import { MiniCluster } from './mini-cluster.js';
 

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { CLUSTER_GROUP } from '../../src/broker/cluster-host.js';
-import { submitCommand } from '../../src/broker/submit.js';
+import { CLUSTER_GROUP } from '../../src/broker/metadata/cluster-host.js';
+import { submitCommand } from '../../src/broker/metadata/submit.js';
 import type { BrokerId } from '../../src/raft/types.js';
 import { MiniCluster } from './mini-cluster.js';
 import { ask } from '../service/tester.js';

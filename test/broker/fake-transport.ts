@@ -8,7 +8,7 @@ import type {
   SubmitRequest,
   SubmitResult,
   TransferRequest,
-} from '../../src/broker/peer-port.js';
+} from '../../src/broker/base/peer-port.js';
 import type {
   Replication,
   ReplicationReply,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { RaftGroup } from '../../src/broker/raft-group.js';
-import { Reassignment } from '../../src/broker/reassignment.js';
+import type { RaftGroup } from '../../src/broker/multiraft/raft-group.js';
+import { Reassignment } from '../../src/broker/partition/reassignment.js';
 import type { ClusterState } from '../../src/cluster/cluster-state.js';
 import { asGroupId } from '../../src/raft/types.js';
 import { ManualClock } from './manual-clock.js';

@@ -1,7 +1,7 @@
 /** Idempotent producers on production brokers: a batch that is sent again is appended once, whoever leads. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { TopicOverrides } from '../../src/cluster/topic-config.js';
-import type { Acks } from '../../src/broker/partition-host.js';
+import type { Acks } from '../../src/broker/partition/partition-host.js';
 import type { BrokerId } from '../../src/raft/types.js';
 import { encodeRecordBatch } from '../../src/records/batch-encode.js';
 import { MiniCluster } from './mini-cluster.js';

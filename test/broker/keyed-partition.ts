@@ -1,8 +1,8 @@
 /** A partition of a compacted topic on a disk in memory, with what was ever written to it. */
-import { CleaningPass } from '../../src/broker/cleaning-pass.js';
-import { cleaningPlan } from '../../src/broker/cleaning-plan.js';
-import { readBatches } from '../../src/broker/read-batches.js';
-import { Repairs } from '../../src/broker/repairs.js';
+import { CleaningPass } from '../../src/broker/maintenance/cleaning-pass.js';
+import { cleaningPlan } from '../../src/broker/maintenance/cleaning-plan.js';
+import { readBatches } from '../../src/broker/partition/read-batches.js';
+import { Repairs } from '../../src/broker/maintenance/repairs.js';
 import { configInForce } from '../../src/cluster/topic-config.js';
 import { PartitionLog } from '../../src/log/partition-log.js';
 import { asLogIndex, asTerm, type Entry, ENTRY_KIND } from '../../src/raft/types.js';
@@ -12,8 +12,8 @@ import { endOffsetOf, readBatchHeader, stampBatch } from '../../src/records/batc
 import type { StoredRecord } from '../../src/records/log-record.js';
 import { asOffset } from '../../src/records/offset.js';
 import { compress, decompress } from '../../src/server/decompress.js';
-import type { GroupLog } from '../../src/storage/group-log.js';
-import type { Journal } from '../../src/storage/journal.js';
+import type { GroupLog } from '../../src/storage/raft-log/group-log.js';
+import type { Journal } from '../../src/storage/journal/journal.js';
 import { unpackedBatch } from '../../src/wire/unpacked-batch.js';
 import { gzipBatch } from '../records/compressed-batch.js';
 import { type FaultyDisk, settle } from '../storage/faulty-file-system.js';

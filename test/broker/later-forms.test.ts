@@ -1,7 +1,7 @@
 /** A replica of this release meets what a later one has written. */
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { crc32c } from '../../src/crc32c.js';
+import { crc32c } from '../../src/base/crc32c.js';
 import type { Append, InstallSnapshot } from '../../src/raft/messages.js';
 import {
   asGroupId,

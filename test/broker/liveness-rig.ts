@@ -1,5 +1,5 @@
 /** One peer, whose answers to heartbeats a test decides. */
-import { Liveness } from '../../src/broker/liveness.js';
+import { Liveness } from '../../src/broker/peers/liveness.js';
 import { BrokerMetrics } from '../../src/metrics/broker-metrics.js';
 import { ManualClock } from './manual-clock.js';
 

@@ -1,6 +1,6 @@
 /** A clock that a test turns by hand: nothing happens between two calls of it. */
 
-import type { Clock } from '../../src/broker/clock.js';
+import type { Clock } from '../../src/broker/base/clock.js';
 
 interface Timer {
   readonly atMs: number;

@@ -13,7 +13,7 @@ import type {
   SubmitRequest,
   SubmitResult,
   TransferRequest,
-} from '../../src/broker/peer-port.js';
+} from '../../src/broker/base/peer-port.js';
 import { BellwetherError } from '../../src/errors/bellwether-error.js';
 import type {
   Replication,

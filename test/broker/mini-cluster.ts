@@ -3,26 +3,26 @@
  * real disk. Time passes only inside `run`, `until` and `answer`, so a test is the same every time.
  */
 
-import type { LeaderBalance } from '../../src/broker/balancer.js';
 import { Broker } from '../../src/broker/broker.js';
-import type { FetchRequest } from '../../src/service/records.js';
-import type { Acks, Fetched, Produced } from '../../src/broker/partition-host.js';
-import type { Clock } from '../../src/broker/clock.js';
+import type { FetchRequest } from '../../src/service/records/records.js';
+import type { Acks, Fetched, Produced } from '../../src/broker/partition/partition-host.js';
+import type { Clock } from '../../src/broker/base/clock.js';
 import { PeerHandler } from '../../src/broker/peer-handler.js';
 import { register } from '../../src/broker/registration.js';
-import type { CreateTopicRequest } from '../../src/service/topics.js';
+import type { CreateTopicRequest } from '../../src/service/topics/topics.js';
 import type { BellwetherError } from '../../src/errors/bellwether-error.js';
 import type { RaftTuning } from '../../src/raft/config.js';
 import { asLogIndex, type BrokerId, ENTRY_KIND, type GroupId } from '../../src/raft/types.js';
 import { decodeRecordBatch } from '../../src/records/batch-decode.js';
 import { encodeRecordBatch } from '../../src/records/batch-encode.js';
 import { decompress } from '../../src/server/decompress.js';
-import { Journal } from '../../src/storage/journal.js';
+import { Journal } from '../../src/storage/journal/journal.js';
 import { FaultyDisk } from '../storage/faulty-file-system.js';
 import { ManualClock } from './manual-clock.js';
 import { MemoryNetwork } from './memory-network.js';
 import { settled, Watched } from './outcomes.js';
 import { ask } from '../service/tester.js';
+import type { LeaderBalance } from '../../src/broker/base/broker-options.js';
 
 const DIRECTORY = 'data/journal';
 /** Longest time that a step of a test may take, on the cluster's clock. */

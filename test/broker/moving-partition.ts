@@ -1,7 +1,7 @@
 /** Partition 0 of a topic `t` that is moved about a cluster: orders, and waits for what they come to. */
 
 import { expect } from 'vitest';
-import { listReassignments } from '../../src/service/replicas.js';
+import { listReassignments } from '../../src/service/cluster/replicas.js';
 import type { BrokerId } from '../../src/raft/types.js';
 import type { MiniCluster } from './mini-cluster.js';
 import { ask } from '../service/tester.js';

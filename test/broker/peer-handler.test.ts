@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Broker } from '../../src/broker/broker.js';
 import { PeerHandler } from '../../src/broker/peer-handler.js';
 import { BellwetherError } from '../../src/errors/bellwether-error.js';
-import type { Refusal } from '../../src/broker/peer-port.js';
+import type { Refusal } from '../../src/broker/base/peer-port.js';
 import { FaultyDisk } from '../storage/faulty-file-system.js';
 import { openJournal } from '../storage/journal-harness.js';
 import { FakeTransport } from './fake-transport.js';

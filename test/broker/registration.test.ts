@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { submitCommand } from '../../src/broker/submit.js';
+import { submitCommand } from '../../src/broker/metadata/submit.js';
 import { MiniCluster } from './mini-cluster.js';
 import { rejection } from './outcomes.js';
 import { ask } from '../service/tester.js';

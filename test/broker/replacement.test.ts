@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { CLUSTER_GROUP } from '../../src/broker/cluster-host.js';
+import { CLUSTER_GROUP } from '../../src/broker/metadata/cluster-host.js';
 import type { BrokerId } from '../../src/raft/types.js';
 import { MiniCluster } from './mini-cluster.js';
 import { ask } from '../service/tester.js';

@@ -3,11 +3,11 @@
  * its disk has written. Its voters are n1, n2 and n3, and it is n1 unless told otherwise.
  */
 
-import type { Clock } from '../../src/broker/clock.js';
-import { RaftGroup, type GroupMachine } from '../../src/broker/raft-group.js';
+import type { Clock } from '../../src/broker/base/clock.js';
+import { RaftGroup, type GroupMachine } from '../../src/broker/multiraft/raft-group.js';
 import { BrokerMetrics } from '../../src/metrics/broker-metrics.js';
-import { Outbox, type OutboxEvents } from '../../src/broker/outbox.js';
-import { VoteExchange } from '../../src/broker/vote-exchange.js';
+import { Outbox, type OutboxEvents } from '../../src/broker/multiraft/outbox.js';
+import { VoteExchange } from '../../src/broker/multiraft/vote-exchange.js';
 import { DEFAULT_RAFT_TUNING, type RaftTuning } from '../../src/raft/config.js';
 import type { AppendReply } from '../../src/raft/messages.js';
 import { Raft } from '../../src/raft/raft.js';
@@ -20,9 +20,9 @@ import {
   type GroupId,
   type LogIndex,
 } from '../../src/raft/types.js';
-import { GroupLog } from '../../src/storage/group-log.js';
-import type { JournalWrite } from '../../src/storage/journal.js';
-import { PayloadCache } from '../../src/storage/payload-cache.js';
+import { GroupLog } from '../../src/storage/raft-log/group-log.js';
+import type { JournalWrite } from '../../src/storage/journal/journal.js';
+import { PayloadCache } from '../../src/storage/raft-log/payload-cache.js';
 import { append } from '../raft/make.js';
 import { FakeTransport } from './fake-transport.js';
 import { ManualClock } from './manual-clock.js';

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Broker } from '../../src/broker/broker.js';
-import { CLUSTER_GROUP } from '../../src/broker/cluster-host.js';
+import { CLUSTER_GROUP } from '../../src/broker/metadata/cluster-host.js';
 import { PeerHandler } from '../../src/broker/peer-handler.js';
-import { LeaderTable } from '../../src/broker/leader-table.js';
-import { submitCommand } from '../../src/broker/submit.js';
-import { leadersElected } from '../../src/service/topics.js';
+import { LeaderTable } from '../../src/broker/base/leader-table.js';
+import { submitCommand } from '../../src/broker/metadata/submit.js';
+import { leadersElected } from '../../src/service/topics/topics.js';
 import { encodeResult } from '../../src/cluster/commands.js';
 import { BellwetherError } from '../../src/errors/bellwether-error.js';
 import { asGroupId, asLogIndex, asTerm } from '../../src/raft/types.js';

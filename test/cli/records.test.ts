@@ -10,7 +10,7 @@ import { BellwetherError } from '../../src/errors/bellwether-error.js';
 import { never } from '../client/fake-broker.js';
 import { fail } from '../client/harness.js';
 import { refused } from '../client/producer-rig.js';
-import { LINE_BYTES_MAX } from '../../src/cli/line-batches.js';
+import { LINE_BYTES_MAX } from '../../src/cli/records/line-batches.js';
 import { startLog, text } from './fake-log.js';
 import { input } from './run.js';
 

@@ -1,6 +1,6 @@
 /** Runs the command line in this process, with its streams in memory. */
-import { OutputClosedError } from '../../src/cli/io.js';
-import type { CliOutput } from '../../src/cli/io.js';
+import { OutputClosedError } from '../../src/cli/base/io.js';
+import type { CliOutput } from '../../src/cli/base/io.js';
 import { main } from '../../src/cli/main.js';
 
 /** How a run ended and what it printed. */

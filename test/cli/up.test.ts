@@ -3,10 +3,10 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { removedText, saysNoMember } from '../../src/cli/broker-end.js';
-import { clusterStarted, partitionsLed } from '../../src/cli/cluster-start.js';
-import { furtherBrokers, type LocalBroker } from '../../src/cli/local-cluster.js';
-import { lossText, notices, noneLeft, type UpState } from '../../src/cli/up-report.js';
+import { removedText, saysNoMember } from '../../src/cli/launch/broker-end.js';
+import { clusterStarted, partitionsLed } from '../../src/cli/launch/cluster-start.js';
+import { furtherBrokers, type LocalBroker } from '../../src/cli/launch/local-cluster.js';
+import { lossText, notices, noneLeft, type UpState } from '../../src/cli/launch/up-report.js';
 import { BellwetherError, type ClusterMetadata } from '../../src/client/index.js';
 import { startBroker, startClient } from '../client/harness.js';
 

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { ProduceStreamRequest } from '../../gen/bellwether/v1/log_service.js';
 import { BellwetherError } from '../../src/errors/bellwether-error.js';
-import { plain } from '../../src/client/consumed-batch.js';
+import { plain } from '../../src/client/records/consumed-batch.js';
 import { stampProducer } from '../../src/records/batch-encode.js';
 import { readBatchHeader } from '../../src/records/batch-header.js';
 import { leaderAt, rejection, startBroker, startClient } from './harness.js';

@@ -3,7 +3,7 @@ import { getEventListeners } from 'node:events';
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it, vi } from 'vitest';
-import { Lifetime } from '../../src/client/lifetime.js';
+import { Lifetime } from '../../src/client/base/lifetime.js';
 import { never } from './fake-broker.js';
 import { fail, leaderAt, ONE_RECORD, ORDERS, rejection, startBroker, startClient } from './harness.js';
 

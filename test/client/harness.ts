@@ -5,7 +5,7 @@ import type { Record as WireRecord } from '../../gen/bellwether/v1/types.js';
 import { BellwetherError } from '../../src/errors/bellwether-error.js';
 import type { Reason } from '../../src/errors/bellwether-error.js';
 import { connect } from '../../src/client/connect.js';
-import type { BellwetherClient } from '../../src/client/types.js';
+import type { BellwetherClient } from '../../src/client/types/types.js';
 import { encodeRecordBatch, writeBatchHeader } from '../../src/records/batch-encode.js';
 import { BATCH_HEADER_BYTES, readBatchHeader, stampBatch } from '../../src/records/batch-header.js';
 import { asOffset } from '../../src/records/offset.js';

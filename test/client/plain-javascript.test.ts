@@ -1,7 +1,7 @@
 /** What plain JavaScript hands in beside the types: taken as it is meant, or refused by name, and never guessed. */
 import { expect, it } from 'vitest';
 import { connect } from '../../src/client/connect.js';
-import type { BellwetherClient } from '../../src/client/types.js';
+import type { BellwetherClient } from '../../src/client/types/types.js';
 import type { FakeBroker } from './fake-broker.js';
 import { leaderAt, ORDERS, PRODUCED, rejection, startBroker, startClient } from './harness.js';
 import { decodeRecordBatch } from '../../src/records/batch-decode.js';

@@ -2,10 +2,10 @@
 import { createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { CONNECT_TIMEOUT_MS } from '../../src/client/broker-pool.js';
-import { PROBE_TIMEOUT_MS } from '../../src/client/probe-policy.js';
-import { TIMEOUT_DEFAULT_MS } from '../../src/client/call-options.js';
-import type { BellwetherClient } from '../../src/client/types.js';
+import { CONNECT_TIMEOUT_MS } from '../../src/client/network/broker-pool.js';
+import { PROBE_TIMEOUT_MS } from '../../src/client/routing/probe-policy.js';
+import { TIMEOUT_DEFAULT_MS } from '../../src/client/base/call-options.js';
+import type { BellwetherClient } from '../../src/client/types/types.js';
 import { never } from './fake-broker.js';
 import type { FakeBroker } from './fake-broker.js';
 import {

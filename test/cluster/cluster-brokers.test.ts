@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { MembershipRig } from './membership-rig.js';
-import { BROKERS_MAX } from '../../src/limits.js';
+import { BROKERS_MAX } from '../../src/base/limits.js';
 
 describe('registerBroker', () => {
   it('makes those that register by themselves active, and voters of group 0 until its first change', () => {

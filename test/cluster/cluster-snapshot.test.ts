@@ -4,7 +4,7 @@ import { ClusterLog } from '../../src/cluster/cluster-log.js';
 import { decodeClusterSnapshot, encodeClusterSnapshot } from '../../src/cluster/cluster-snapshot.js';
 import { ClusterState } from '../../src/cluster/cluster-state.js';
 import { type ClusterCommand, encodeCommand } from '../../src/cluster/commands.js';
-import { InvariantError } from '../../src/invariant.js';
+import { InvariantError } from '../../src/base/invariant.js';
 import type { Snapshot } from '../../src/raft/log.js';
 import { asGroupId, asLogIndex, asTerm, type Entry, ENTRY_KIND } from '../../src/raft/types.js';
 import { decodeUtf8, encodeUtf8 } from '../../src/records/utf8.js';

@@ -8,7 +8,7 @@ import {
   encodeCommand,
   encodeResult,
 } from '../../src/cluster/commands.js';
-import { InvariantError } from '../../src/invariant.js';
+import { InvariantError } from '../../src/base/invariant.js';
 import { asGroupId, asLogIndex } from '../../src/raft/types.js';
 
 function createTopic(topic: string, partitions = 1): ClusterCommand {

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { ClusterState } from '../../src/cluster/cluster-state.js';
 import { type ClusterCommand, decodeCommand, encodeCommand } from '../../src/cluster/commands.js';
 import { covers, tokenId, type TokenRecord } from '../../src/cluster/users.js';
-import { GRANTS_MAX, TOKENS_MAX, USERS_MAX } from '../../src/limits.js';
+import { GRANTS_MAX, TOKENS_MAX, USERS_MAX } from '../../src/base/limits.js';
 
 let state: ClusterState;
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { TOPIC_CONFIG_NAMES as SDK_NAMES } from '../../src/client/types-topic-config.js';
+import { TOPIC_CONFIG_NAMES as SDK_NAMES } from '../../src/client/types/types-topic-config.js';
 import { ClusterState } from '../../src/cluster/cluster-state.js';
 import { decodeCommand, encodeCommand } from '../../src/cluster/commands.js';
 import {

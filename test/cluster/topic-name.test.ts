@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { topicNameProblem } from '../../src/cluster/topic-name.js';
-import { TOPIC_NAME_CHARACTERS_MAX } from '../../src/limits.js';
+import { TOPIC_NAME_CHARACTERS_MAX } from '../../src/base/limits.js';
 
 const allowed = fc.constantFrom('a', 'z', 'A', 'Z', '0', '9', '.', '_', '-');
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { applyChange, arranged, type ClusterMap, tallyOf } from '../../console/cluster/cluster-map.js';
+import { applyChange, arranged, type ClusterMap, tallyOf } from '../../console/base/cluster-map.js';
 import type { LeadershipChange } from '../../src/client/index.js';
 
 function mapOf(): ClusterMap {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { addressOf, placeOf } from '../../console/router.js';
+import { addressOf, placeOf } from '../../console/base/router.js';
 
 it.each([
   [[], {}],

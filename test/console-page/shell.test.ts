@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { commandLine, printfFormat, quoted } from '../../console/shell.js';
+import { commandLine, printfFormat, quoted } from '../../console/base/shell.js';
 
 const TEXT = fc.string({ unit: 'grapheme', maxLength: 12 });
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { visible, visibleLine } from '../../console/visible-text.js';
+import { visible, visibleLine } from '../../console/base/visible-text.js';
 
 describe('text of strangers', () => {
   it.each([

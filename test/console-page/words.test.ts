@@ -9,7 +9,7 @@ import {
   listed,
   sentence,
   size,
-} from '../../console/words.js';
+} from '../../console/base/words.js';
 
 it.each([
   [0, '0 ms'],

@@ -2,7 +2,7 @@
 import { request as requestPlain } from 'node:http';
 import { request as requestTls, type RequestOptions } from 'node:https';
 import { buffer } from 'node:stream/consumers';
-import type { ClusterMap } from '../../src/service/cluster-map.js';
+import type { ClusterMap } from '../../src/service/cluster/cluster-map.js';
 
 export interface Reply {
   readonly status: number;

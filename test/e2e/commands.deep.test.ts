@@ -1,7 +1,7 @@
 /** Commands as processes against brokers as processes: what they print, and how they end. */
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { freePorts } from '../../src/cli/free-ports.js';
+import { freePorts } from '../../src/cli/launch/free-ports.js';
 import { bellwether, ProcessCluster, temporaryFolder } from './processes.js';
 
 describe('commands against a running cluster', () => {

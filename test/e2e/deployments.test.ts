@@ -5,7 +5,7 @@ import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
-import { freePorts } from '../../src/cli/free-ports.js';
+import { freePorts } from '../../src/cli/launch/free-ports.js';
 import { connect } from '../../src/client/index.js';
 import { localCertificates } from '../../src/security/certificate-folder.js';
 import { stopped, temporaryFolder, until } from './processes.js';

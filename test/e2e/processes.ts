@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts } from '../../src/cli/free-ports.js';
+import { freePorts } from '../../src/cli/launch/free-ports.js';
 import { connect, type BellwetherClient } from '../../src/client/index.js';
 
 export const LAUNCHER = new URL('../../bin/bellwether', import.meta.url).pathname;

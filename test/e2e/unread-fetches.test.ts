@@ -3,8 +3,8 @@ import { connect } from 'node:http2';
 import { once } from 'node:events';
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { FetchFormat, FetchRequest, LogServiceService } from '../../gen/bellwether/v1/log_service.js';
-import { LIMITS } from '../../src/broker/limits.js';
-import { FETCH } from '../../src/kafka/apis.js';
+import { LIMITS } from '../../src/broker/base/limits.js';
+import { FETCH } from '../../src/kafka/protocol/apis.js';
 import { startCluster, type TestCluster } from '../../src/testing/test-cluster.js';
 import { RawClient } from '../kafka/raw-client.js';
 

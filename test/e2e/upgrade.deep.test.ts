@@ -9,7 +9,7 @@ import { pathToFileURL } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
 import { type BellwetherClient, connect, type PartitionRef } from '../../src/client/index.js';
 import { checkHistory, describeReport } from '../../src/history/check.js';
-import { FEATURE_LEVEL } from '../../src/feature-level.js';
+import { FEATURE_LEVEL } from '../../src/base/feature-level.js';
 import { type Release, RELEASES, unpackBuild } from '../releases/kept.js';
 import { HistoryRecorder } from './history.js';
 import { DELETED, useTopic } from './mixed-use.js';

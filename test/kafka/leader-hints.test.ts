@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { BellwetherError } from '../../src/errors/bellwether-error.js';
-import { leaderHints } from '../../src/kafka/endpoints.js';
-import type { RequestContext } from '../../src/kafka/handler.js';
+import { leaderHints } from '../../src/kafka/handlers/endpoints.js';
+import type { RequestContext } from '../../src/kafka/handlers/handler.js';
 
 const BROKERS = [{ id: 'n2', number: 2, kafkaAddress: '127.0.0.1:9093', silentMs: 0, rack: '' }];
 const MOVED = new BellwetherError('NOT_LEADER', 'n2 leads', {

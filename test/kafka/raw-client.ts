@@ -1,10 +1,10 @@
 /** A client that sends the messages of Kafka's protocol one by one, in any version, and whatever else it is given. */
 import { connect, type Socket } from 'node:net';
 import { once } from 'node:events';
-import { type Api, codecOf, type Shape, type ValueOf } from '../../src/kafka/schema.js';
-import { FrameReader } from '../../src/kafka/frame-reader.js';
-import { WireReader, WireWriter } from '../../src/kafka/wire.js';
-import { API_VERSIONS } from '../../src/kafka/apis.js';
+import { type Api, codecOf, type Shape, type ValueOf } from '../../src/kafka/protocol/schema.js';
+import { FrameReader } from '../../src/kafka/net/frame-reader.js';
+import { WireReader, WireWriter } from '../../src/kafka/protocol/wire.js';
+import { API_VERSIONS } from '../../src/kafka/protocol/apis.js';
 
 export class RawClient {
   readonly socket: Socket;

@@ -1,12 +1,12 @@
 /** Users with Kafka's clients: logins, and what each may do. */
 import { Kafka, logLevel, type SASLOptions } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { METADATA, PRODUCE } from '../../src/kafka/apis.js';
-import { KAFKA_ERROR } from '../../src/kafka/error-codes.js';
-import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../src/kafka/login-apis.js';
-import type { Api, ValueOf } from '../../src/kafka/schema.js';
+import { METADATA, PRODUCE } from '../../src/kafka/protocol/apis.js';
+import { KAFKA_ERROR } from '../../src/kafka/protocol/error-codes.js';
+import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../src/kafka/protocol/login-apis.js';
+import type { Api, ValueOf } from '../../src/kafka/protocol/schema.js';
 import { SERVED } from '../../src/kafka/served.js';
-import { BYTES_PER_SECOND_MIN } from '../../src/limits.js';
+import { BYTES_PER_SECOND_MIN } from '../../src/base/limits.js';
 import { encodeRecordBatch } from '../../src/records/batch-encode.js';
 import { type GuardedBroker, startGuardedBroker } from '../service/guarded-broker.js';
 import { RawClient } from './raw-client.js';

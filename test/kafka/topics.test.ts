@@ -3,10 +3,10 @@ import {
   CREATE_PARTITIONS,
   DESCRIBE_CONFIGS,
   INCREMENTAL_ALTER_CONFIGS,
-} from '../../src/kafka/admin-apis.js';
-import { METADATA, PRODUCE } from '../../src/kafka/apis.js';
+} from '../../src/kafka/protocol/admin-apis.js';
+import { METADATA, PRODUCE } from '../../src/kafka/protocol/apis.js';
 import { connect } from '../../src/client/index.js';
-import { CREATE_TOPICS } from '../../src/kafka/topic-apis.js';
+import { CREATE_TOPICS } from '../../src/kafka/protocol/topic-apis.js';
 import { encodeRecordBatch } from '../../src/records/batch-encode.js';
 import { type EmbeddedCluster, startEmbeddedCluster } from '../../src/testing/embedded-cluster.js';
 import { RawClient } from './raw-client.js';

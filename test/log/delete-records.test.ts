@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { InvariantError } from '../../src/invariant.js';
+import { InvariantError } from '../../src/base/invariant.js';
 import { decodeDeleteRecords, encodeDeleteRecords } from '../../src/log/delete-records.js';
 import { asOffset, type Offset } from '../../src/records/offset.js';
 

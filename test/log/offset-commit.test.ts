@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { InvariantError } from '../../src/invariant.js';
+import { InvariantError } from '../../src/base/invariant.js';
 import { decodeOffsetCommit, encodeOffsetCommit, type OffsetCommit } from '../../src/log/offset-commit.js';
 import { asOffset, type Offset } from '../../src/records/offset.js';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { InvariantError } from '../../src/invariant.js';
+import { InvariantError } from '../../src/base/invariant.js';
 import { PartitionLog } from '../../src/log/partition-log.js';
 import { asLogIndex, ENTRY_KIND } from '../../src/raft/types.js';
 import { asOffset } from '../../src/records/offset.js';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { InvariantError } from '../../src/invariant.js';
+import { InvariantError } from '../../src/base/invariant.js';
 import { Registry } from '../../src/metrics/registry.js';
 
 /** The lines of the text that tell of `name`, without help and type. */

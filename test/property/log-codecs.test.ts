@@ -9,7 +9,7 @@ import { describe, expect, it } from 'vitest';
 
 import { type ClusterCommand, decodeCommand, encodeCommand } from '../../src/cluster/commands.js';
 import { TOPIC_CONFIG_NAMES, type TopicOverrides } from '../../src/cluster/topic-config.js';
-import { InvariantError } from '../../src/invariant.js';
+import { InvariantError } from '../../src/base/invariant.js';
 import { decodeDeleteRecords, encodeDeleteRecords } from '../../src/log/delete-records.js';
 import { decodeOffsetCommit, encodeOffsetCommit } from '../../src/log/offset-commit.js';
 import {

@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { AppendEntriesRequest, AppendEntriesResponse } from '../../gen/bellwether/raft/v1/raft_service.js';
-import type { InGroup } from '../../src/broker/peer-port.js';
+import type { InGroup } from '../../src/broker/base/peer-port.js';
 import { BellwetherError } from '../../src/errors/bellwether-error.js';
 import type { Replication, ReplicationReply } from '../../src/raft/messages.js';
 import { asGroupId, asLogIndex, asTerm, type Term } from '../../src/raft/types.js';

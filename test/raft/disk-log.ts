@@ -1,6 +1,6 @@
 /** A log as it stands on a disk: a snapshot of what is gone, and the entries behind it. */
 
-import { invariant } from '../../src/invariant.js';
+import { invariant } from '../../src/base/invariant.js';
 import type { RecoveredLog, Snapshot } from '../../src/raft/log.js';
 import { decodeMembership } from '../../src/raft/membership.js';
 import {

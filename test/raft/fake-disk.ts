@@ -3,7 +3,7 @@
  * from the moment they are handed over, and a crash loses what was not synced.
  */
 
-import { invariant } from '../../src/invariant.js';
+import { invariant } from '../../src/base/invariant.js';
 import type { EntrySource, Snapshot } from '../../src/raft/log.js';
 import type { Recovered } from '../../src/raft/raft.js';
 import { asLogIndex, asTerm, type Entry, type HardState, type LogIndex } from '../../src/raft/types.js';

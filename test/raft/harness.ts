@@ -5,7 +5,7 @@
  * Nothing happens by itself: `settle` delivers what is on the way, `advance` lets time pass.
  */
 
-import { invariant } from '../../src/invariant.js';
+import { invariant } from '../../src/base/invariant.js';
 import type { ChangeResult } from '../../src/raft/changes.js';
 import { DEFAULT_RAFT_TUNING, type RaftTuning } from '../../src/raft/config.js';
 import type { ProposeResult } from '../../src/raft/leader.js';

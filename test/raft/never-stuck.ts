@@ -1,6 +1,6 @@
 /** Nothing waits for ever: who waits for something has a timer. */
 
-import { invariant } from '../../src/invariant.js';
+import { invariant } from '../../src/base/invariant.js';
 import { quorumSize } from '../../src/raft/quorum.js';
 import type { Raft } from '../../src/raft/raft.js';
 import type { Replica } from './invariants.js';

@@ -3,7 +3,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { crc32c } from '../../src/crc32c.js';
+import { crc32c } from '../../src/base/crc32c.js';
 import { Progress } from '../../src/raft/progress.js';
 import { asLogIndex, asTerm } from '../../src/raft/types.js';
 

@@ -3,7 +3,7 @@
  * must get on by itself (L1 to L4). Which faults a schedule has, and how often, is drawn as well.
  */
 
-import { invariant } from '../../src/invariant.js';
+import { invariant } from '../../src/base/invariant.js';
 import type { Raft } from '../../src/raft/raft.js';
 import type { BrokerId } from '../../src/raft/types.js';
 import { Cluster } from './harness.js';

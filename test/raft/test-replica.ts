@@ -1,6 +1,6 @@
 /** One replica driven by the contract in ready.ts, over a fake disk and a fake network. */
 
-import { invariant } from '../../src/invariant.js';
+import { invariant } from '../../src/base/invariant.js';
 import type { Message } from '../../src/raft/messages.js';
 import type { Raft } from '../../src/raft/raft.js';
 import type { BrokerId, Term } from '../../src/raft/types.js';

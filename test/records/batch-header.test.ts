@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { InvariantError } from '../../src/invariant.js';
+import { InvariantError } from '../../src/base/invariant.js';
 import { readBatchHeader, stampBatch } from '../../src/records/batch-header.js';
 import { asOffset, type Offset } from '../../src/records/offset.js';
 import { validateRecordBatch } from '../../src/records/batch-validate.js';

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { encodeRecordBatch, stampProducer } from '../../src/records/batch-encode.js';
 import { NO_PRODUCER, readBatchHeader } from '../../src/records/batch-header.js';
 import { validateRecordBatch } from '../../src/records/batch-validate.js';
-import { InvariantError } from '../../src/invariant.js';
+import { InvariantError } from '../../src/base/invariant.js';
 
 const RECORD = { key: undefined, value: new Uint8Array(4), headers: [], timestampMs: 1 };
 const LIMITS = { batchBytesMax: 1_000, recordsMax: 10 };

@@ -10,7 +10,7 @@ import {
 } from '../../src/records/batch-header.js';
 import { validateRecordBatch, validateRecords } from '../../src/records/batch-validate.js';
 import { writeVarint } from '../../src/records/varint.js';
-import { crc32c } from '../../src/crc32c.js';
+import { crc32c } from '../../src/base/crc32c.js';
 import { CLIENT_BATCHES, GZIP_BATCH, KAFKA_BROKER_BATCHES, MAGIC_1_BATCH } from './batch-vectors.js';
 import { fromHex, utf8 } from './hex.js';
 

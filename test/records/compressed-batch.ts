@@ -1,6 +1,6 @@
 /** Record batches as a client compresses them, truthful or not. */
 import { gzipSync } from 'node:zlib';
-import { crc32c } from '../../src/crc32c.js';
+import { crc32c } from '../../src/base/crc32c.js';
 import { BatchBuilder } from '../../src/records/batch-builder.js';
 import {
   BATCH_CRC_START,

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { InvariantError } from '../../src/invariant.js';
+import { InvariantError } from '../../src/base/invariant.js';
 import { murmur2, partitionForKey } from '../../src/records/murmur2.js';
 import { utf8 } from './hex.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { InvariantError } from '../../src/invariant.js';
+import { InvariantError } from '../../src/base/invariant.js';
 import { ByteCursor, MalformedBytesError } from '../../src/records/byte-cursor.js';
 import {
   readVarint,

@@ -8,7 +8,7 @@ import {
 } from '../../gen/bellwether/raft/v1/raft_service.js';
 import { LeadershipCause } from '../../gen/bellwether/v1/leadership.js';
 import { LEADERSHIP_CAUSES } from '../../src/cluster/leadership-change.js';
-import type { LeaderAnnouncement } from '../../src/broker/peer-port.js';
+import type { LeaderAnnouncement } from '../../src/broker/base/peer-port.js';
 import { asGroupId, asTerm } from '../../src/raft/types.js';
 import {
   announcementFromWire,

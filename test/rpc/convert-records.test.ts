@@ -1,7 +1,7 @@
 /** Answers whose records were compressed well, over real gRPC with its usual limits. */
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { type ConsumeResponse, FetchFormat } from '../../gen/bellwether/v1/log_service.js';
-import { crc32c } from '../../src/crc32c.js';
+import { crc32c } from '../../src/base/crc32c.js';
 import { decodeRecordBatch } from '../../src/records/batch-decode.js';
 import { encodeRecordBatch } from '../../src/records/batch-encode.js';
 import {

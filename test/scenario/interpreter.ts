@@ -1,6 +1,6 @@
 /** Runs the commands of a scenario file on a cluster of the test harness: one small function for each verb. */
 
-import { invariant } from '../../src/invariant.js';
+import { invariant } from '../../src/base/invariant.js';
 import { DEFAULT_RAFT_TUNING } from '../../src/raft/config.js';
 import type { Message } from '../../src/raft/messages.js';
 import { Raft } from '../../src/raft/raft.js';

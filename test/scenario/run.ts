@@ -1,6 +1,6 @@
 /** One run of a scenario: the cluster, what is put aside, and how a command's arguments are read. */
 
-import { invariant } from '../../src/invariant.js';
+import { invariant } from '../../src/base/invariant.js';
 import type { Message } from '../../src/raft/messages.js';
 import type { Raft } from '../../src/raft/raft.js';
 import { asLogIndex, asTerm, type BrokerId, ENTRY_KIND, type Entry } from '../../src/raft/types.js';

@@ -3,7 +3,7 @@
  * While `brief`, sent messages are left out but for lost ones: their arrival is shown.
  */
 
-import { invariant } from '../../src/invariant.js';
+import { invariant } from '../../src/base/invariant.js';
 import type { BrokerId } from '../../src/raft/types.js';
 import type { TraceEvent } from '../raft/trace.js';
 import { printEntries, printHardState, printMembers, printMessage, printRole } from './print.js';

@@ -5,7 +5,7 @@ import { GRPC_CODE } from '../../src/errors/error-table.js';
 import { addBrokerGauges } from '../../src/server/broker-gauges.js';
 import { addProcessMetrics } from '../../src/server/process-metrics.js';
 import { createService } from '../../src/service/service.js';
-import { createNodeFileSystem } from '../../src/storage/node-file-system.js';
+import { createNodeFileSystem } from '../../src/storage/fs/node-file-system.js';
 import { MiniCluster } from '../broker/mini-cluster.js';
 import { ask } from '../service/tester.js';
 

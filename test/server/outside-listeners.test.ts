@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connect } from '../../src/client/index.js';
-import { DEFAULT_CLUSTER_NAME } from '../../src/config.js';
+import { DEFAULT_CLUSTER_NAME } from '../../src/base/config.js';
 import { bindBroker, type BoundBroker } from '../../src/server/start-broker.js';
 import { Endpoint } from '../rpc/handlers/wire.js';
 

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { describeHealth } from '../../src/service/cluster.js';
+import { describeHealth } from '../../src/service/cluster/cluster.js';
 import { MiniCluster } from '../broker/mini-cluster.js';
 
 it('warns of a broker that the cluster was started with, until that one has joined', async () => {

@@ -5,8 +5,8 @@ import { damage } from '../../sim/damage.js';
 import { JOURNAL, SimDisk } from '../../sim/disk.js';
 import { Random } from '../../sim/random.js';
 import { OUTSIDE, Scheduler } from '../../sim/scheduler.js';
-import { createJournalFile, FILE_HEADER_BYTES } from '../../src/storage/journal-file.js';
-import { Journal } from '../../src/storage/journal.js';
+import { createJournalFile, FILE_HEADER_BYTES } from '../../src/storage/format/journal-file.js';
+import { Journal } from '../../src/storage/journal/journal.js';
 
 const GROUP = asGroupId(3);
 const INCARNATION = '00000000-0000-4000-8000-000000000000';

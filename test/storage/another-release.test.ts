@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import { beforeAll, describe, expect, it } from 'vitest';
 
 import { ENTRY_KIND } from '../../src/raft/types.js';
-import { FRAME_HEADER_BYTES, FRAME_TYPE, type FrameHeader } from '../../src/storage/journal-frame.js';
+import { FRAME_HEADER_BYTES, FRAME_TYPE, type FrameHeader } from '../../src/storage/format/journal-frame.js';
 import { FaultyDisk } from './faulty-file-system.js';
 import {
   changeCheckpoint,

@@ -4,10 +4,10 @@ import { describe, expect, it } from 'vitest';
 
 import { asGroupId } from '../../src/raft/types.js';
 import { type DataDirectoryOptions, openDataDirectory } from '../../src/storage/data-directory.js';
-import { lockDirectory } from '../../src/storage/directory-lock.js';
-import { Journal } from '../../src/storage/journal.js';
-import { createNodeFileSystem } from '../../src/storage/node-file-system.js';
-import { hasForgotten } from '../../src/storage/storage-errors.js';
+import { lockDirectory } from '../../src/storage/fs/directory-lock.js';
+import { Journal } from '../../src/storage/journal/journal.js';
+import { createNodeFileSystem } from '../../src/storage/fs/node-file-system.js';
+import { hasForgotten } from '../../src/storage/fs/storage-errors.js';
 import { FaultyDisk, settle } from './faulty-file-system.js';
 import { filePath, GroupWriter, rejection } from './journal-harness.js';
 import { temporaryDirectory } from './temporary-directory.js';

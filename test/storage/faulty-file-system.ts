@@ -10,7 +10,7 @@ import {
   parentDirectory,
   replaceFile,
   type StorageFile,
-} from '../../src/storage/file-system.js';
+} from '../../src/storage/fs/file-system.js';
 import { applyChange, diskError, KEEP_ALL, written } from './faulty-inode.js';
 import type { Change, Inode, KeepByte } from './faulty-inode.js';
 

@@ -1,7 +1,7 @@
 /** A data folder that holds every form that is stored, and ways to make those of another release of them. */
 import { crc32 } from 'node:zlib';
 
-import { KNOWN_FORMS } from '../../src/broker/known-forms.js';
+import { KNOWN_FORMS } from '../../src/broker/base/known-forms.js';
 import { encodeClusterSnapshot } from '../../src/cluster/cluster-snapshot.js';
 import { ClusterState } from '../../src/cluster/cluster-state.js';
 import { encodeCommand } from '../../src/cluster/commands.js';
@@ -14,8 +14,8 @@ import { asLogIndex, asTerm, type Entry, ENTRY_KIND, type EntryKind } from '../.
 import { encodeRecordBatch } from '../../src/records/batch-encode.js';
 import { asOffset } from '../../src/records/offset.js';
 import { openDataDirectory } from '../../src/storage/data-directory.js';
-import { frameSeed } from '../../src/storage/frame-seeds.js';
-import { FILE_HEADER_BYTES } from '../../src/storage/journal-file.js';
+import { frameSeed } from '../../src/storage/format/frame-seeds.js';
+import { FILE_HEADER_BYTES } from '../../src/storage/format/journal-file.js';
 import {
   decodeFrameHeader,
   emptyFrameHeader,
@@ -23,8 +23,8 @@ import {
   FRAME_HEADER_BYTES,
   frameBytes,
   type FrameHeader,
-} from '../../src/storage/journal-frame.js';
-import { Journal } from '../../src/storage/journal.js';
+} from '../../src/storage/format/journal-frame.js';
+import { Journal } from '../../src/storage/journal/journal.js';
 import { FaultyDisk, settle } from './faulty-file-system.js';
 import { GroupWriter, INCARNATION } from './journal-harness.js';
 

@@ -2,8 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { asGroupId, ENTRY_KIND } from '../../src/raft/types.js';
-import type { Journal, JournalWrite } from '../../src/storage/journal.js';
-import type { RecoveredGroup } from '../../src/storage/journal-replay.js';
+import type { Journal, JournalWrite } from '../../src/storage/journal/journal.js';
+import type { RecoveredGroup } from '../../src/storage/journal/journal-replay.js';
 import { FaultyDisk, settle } from './faulty-file-system.js';
 import {
   entry,

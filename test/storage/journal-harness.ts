@@ -11,10 +11,10 @@ import {
   type GroupId,
   type HardState,
 } from '../../src/raft/types.js';
-import type { GroupLog } from '../../src/storage/group-log.js';
-import { Journal, type JournalWrite } from '../../src/storage/journal.js';
-import type { JournalOptions } from '../../src/storage/journal-options.js';
-import type { RecoveredGroup } from '../../src/storage/journal-replay.js';
+import type { GroupLog } from '../../src/storage/raft-log/group-log.js';
+import { Journal, type JournalWrite } from '../../src/storage/journal/journal.js';
+import type { JournalOptions } from '../../src/storage/journal/journal-options.js';
+import type { RecoveredGroup } from '../../src/storage/journal/journal-replay.js';
 import type { FaultyDisk } from './faulty-file-system.js';
 
 export const DIRECTORY = 'data/journal';

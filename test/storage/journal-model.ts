@@ -1,7 +1,7 @@
 /** What the journal should hold, written independently of it, and random writes, syncs and crashes. */
 import fc from 'fast-check';
 
-import type { RecoveredGroup } from '../../src/storage/journal-replay.js';
+import type { RecoveredGroup } from '../../src/storage/journal/journal-replay.js';
 import type { KeepByte } from './faulty-inode.js';
 import { logText, membershipsText, snapshotText } from './journal-harness.js';
 

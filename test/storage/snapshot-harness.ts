@@ -2,9 +2,9 @@
 import { crc32 } from 'node:zlib';
 
 import { asGroupId } from '../../src/raft/types.js';
-import { frameSeed } from '../../src/storage/frame-seeds.js';
-import { FILE_HEADER_BYTES } from '../../src/storage/journal-file.js';
-import { encodeFrameHeader, frameBytes } from '../../src/storage/journal-frame.js';
+import { frameSeed } from '../../src/storage/format/frame-seeds.js';
+import { FILE_HEADER_BYTES } from '../../src/storage/format/journal-file.js';
+import { encodeFrameHeader, frameBytes } from '../../src/storage/format/journal-frame.js';
 import { FaultyDisk, settle } from './faulty-file-system.js';
 import { entry, GroupWriter, INCARNATION, membershipEntry, openJournal } from './journal-harness.js';
 

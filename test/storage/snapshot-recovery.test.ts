@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { FRAME_TYPE, frameBytes } from '../../src/storage/journal-frame.js';
-import { encodeSnapshotPayload } from '../../src/storage/snapshot-frame.js';
+import { FRAME_TYPE, frameBytes } from '../../src/storage/format/journal-frame.js';
+import { encodeSnapshotPayload } from '../../src/storage/format/snapshot-frame.js';
 import { settle } from './faulty-file-system.js';
 import { entry, filePath, openJournal, rejection, snapshotOf, snapshotText } from './journal-harness.js';
 import { fiveEntries, plant, recovered } from './snapshot-harness.js';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
 import { asGroupId, asLogIndex } from '../../src/raft/types.js';
-import { GroupLog } from '../../src/storage/group-log.js';
-import { PayloadCache } from '../../src/storage/payload-cache.js';
+import { GroupLog } from '../../src/storage/raft-log/group-log.js';
+import { PayloadCache } from '../../src/storage/raft-log/payload-cache.js';
 import { FaultyDisk, settle } from './faulty-file-system.js';
 import {
   entry,

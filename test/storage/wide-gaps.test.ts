@@ -2,7 +2,7 @@
 import { crc32 } from 'node:zlib';
 import { expect, it, vi } from 'vitest';
 import { asLogIndex, type Entry } from '../../src/raft/types.js';
-import { SAMPLE_BYTES } from '../../src/storage/segment.js';
+import { SAMPLE_BYTES } from '../../src/storage/format/segment.js';
 import { FaultyDisk, settle } from './faulty-file-system.js';
 import { entry, GroupWriter, openJournal } from './journal-harness.js';
 

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { connect } from '../../src/client/connect.js';
-import type { BellwetherClient } from '../../src/client/types.js';
+import type { BellwetherClient } from '../../src/client/types/types.js';
 import { BellwetherError } from '../../src/errors/bellwether-error.js';
-import { frameSeed } from '../../src/storage/frame-seeds.js';
+import { frameSeed } from '../../src/storage/format/frame-seeds.js';
 import {
   type EmbeddedCluster,
   type EmbeddedClusterOptions,

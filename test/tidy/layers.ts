@@ -1,9 +1,10 @@
 /** The import allow-list of each folder of src/, and of sim/, and what breaks it. */
+import { existsSync } from 'node:fs';
 import { posix } from 'node:path';
 import * as ts from 'typescript/ast';
 import { at, type Breach, findNodes, type TextFile } from './source.js';
 
-/** What a folder may import besides itself and the files of `ANYWHERE`. */
+/** What a folder may import besides itself and the `SHARED` directories. */
 interface Allowance {
   /** Other folders, all of them on lower layers. */
   readonly folders: readonly string[];
@@ -17,7 +18,7 @@ const PURE = ['metrics', 'groups', 'cluster', 'log', 'raft', 'records'];
 
 /**
  * The layers, from the top down:
- * cli | bridge, verify | testing | server | console | client, rpc, kafka, http | service, sim | broker, wire, security | storage | metrics, groups | log, cluster | raft, records, history.
+ * cli | bridge, verify | testing | server | console | client, rpc, kafka, http | service, sim | broker, wire, security | storage, net | metrics, groups | log, cluster | raft, records, history | errors, base.
  */
 export const ALLOWED: Readonly<Record<string, Allowance>> = {
   cli: {
@@ -67,10 +68,10 @@ export const ALLOWED: Readonly<Record<string, Allowance>> = {
     packages: ['node:', '@grpc/grpc-js'],
   },
   console: { folders: ['client', 'http', 'service'], packages: ['node:'] },
-  kafka: { folders: ['service', 'broker', 'security', 'groups', 'cluster'], packages: ['node:'] },
-  http: { folders: ['broker', 'security', 'metrics'], packages: ['node:'] },
+  kafka: { folders: ['net', 'service', 'broker', 'security', 'groups', 'cluster'], packages: ['node:'] },
+  http: { folders: ['net', 'broker', 'security', 'metrics'], packages: ['node:'] },
   rpc: {
-    folders: ['service', 'broker', 'wire', 'security', ...PURE],
+    folders: ['net', 'service', 'broker', 'wire', 'security', ...PURE],
     gen: true,
     packages: ['node:', '@bufbuild/protobuf', '@grpc/grpc-js', '@grpc/reflection', 'grpc-health-check'],
   },
@@ -87,38 +88,22 @@ export const ALLOWED: Readonly<Record<string, Allowance>> = {
   raft: { folders: [], packages: [] },
   records: { folders: [], packages: [] },
   history: { folders: [], packages: [] },
+  net: { folders: [], packages: ['node:net', 'node:tls'] },
   errors: { folders: [], packages: [] },
+  base: { folders: [], packages: [] },
 };
 
-/** May be imported by every folder. */
-const ANYWHERE = [
-  'src/errors/bellwether-error.ts',
-  'src/errors/error-table.ts',
-  'src/in-turns.ts',
-  'src/invariant.ts',
-  'src/limits.ts',
-  'src/listen.ts',
-  'src/socket-reads.ts',
-  'src/crc32c.ts',
-  'src/native-crc.ts',
-  'src/broker-config.ts',
-  'src/config.ts',
-  'src/feature-level.ts',
-  'src/version.ts',
-];
-
-/** What the files directly in src/ may import. */
-const ROOT_PACKAGES: Readonly<Record<string, readonly string[]>> = {
-  'src/broker-config.ts': ['zod'],
-  'src/listen.ts': ['node:net'],
-  'src/socket-reads.ts': ['node:net', 'node:tls'],
-  // The one native package, which may be missing.
-  'src/native-crc.ts': ['node:module', '@node-rs/crc32'],
-  'src/version.ts': ['node:fs'],
-};
+/** Directories that every layer may import. */
+const SHARED = ['src/base/', 'src/errors/'];
 
 /** Single files that need a package that their folder must not use, each with the reason. */
 const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
+  // The only native package. It is optional.
+  'src/base/native-crc.ts': ['node:module', '@node-rs/crc32'],
+  // Reads package.json.
+  'src/base/version.ts': ['node:fs'],
+  // Validates the broker configuration.
+  'src/server/broker-config.ts': ['zod'],
   // Reads gen/descriptors.binpb, which ships with the package.
   'src/rpc/reflection.ts': ['node:fs'],
   // Reads the files of the page, which ship with the package.
@@ -142,8 +127,14 @@ export function importsOf(file: TextFile): string[] {
     return undefined;
   });
   return imports.map((name) =>
-    name.startsWith('.') ? posix.join(posix.dirname(file.path), name).replace(/\.js$/, '.ts') : name,
+    name.startsWith('.') ? sourceOf(posix.join(posix.dirname(file.path), name)) : name,
   );
+}
+
+/** The TypeScript file behind an imported `.js` path. */
+function sourceOf(path: string): string {
+  const component = path.replace(/\.js$/, '.tsx');
+  return existsSync(component) ? component : path.replace(/\.js$/, '.ts');
 }
 
 /** True for the text in `import ... from 'x'`, `export ... from 'x'`, `import('x')`, the type too. */
@@ -163,10 +154,10 @@ export function layerBreaches(file: TextFile): Breach[] {
 
 function objection(path: string, imported: string): string | undefined {
   const folder = folderOf(path);
-  if (folder === undefined) return rootObjection(path, imported);
+  if (folder === undefined) return 'src has no files of its own; move this one into a directory';
   const allowance = ALLOWED[folder];
   if (allowance === undefined) return `${folder} has no allowance; give it one in test/tidy/layers.ts`;
-  if (ANYWHERE.includes(imported)) return undefined;
+  if (SHARED.some((directory) => imported.startsWith(directory))) return undefined;
   if (imported.startsWith('src/') || imported.startsWith('sim/')) {
     const other = folderOf(imported) ?? imported;
     if (other === folder || allowance.folders.includes(other)) return undefined;
@@ -182,14 +173,6 @@ function objection(path: string, imported: string): string | undefined {
 function adviceFor(folder: string, { folders }: Allowance): string {
   const below = folders.length === 0 ? 'no other folder' : folders.join(', ');
   return `${folder} may import ${below}: move the shared part to a lower layer, or take it as a port`;
-}
-
-function rootObjection(path: string, imported: string): string | undefined {
-  if (ANYWHERE.includes(imported)) return undefined;
-  if (imported.startsWith('src/') || imported.startsWith('gen/')) {
-    return `${path} is imported everywhere, so it must not import ${imported}; move the code that needs it`;
-  }
-  return packageObjection(imported, ROOT_PACKAGES[path] ?? []);
 }
 
 function packageObjection(imported: string, allowed: readonly string[]): string | undefined {

@@ -6,6 +6,14 @@ import { at, type Breach, findNodes, type TextFile } from './source.js';
 /** Lines of a file at most. */
 export const FILE_LINES_MAX = 500;
 
+/** State machines are exempt from `FILE_LINES_MAX`, because their transitions are easier to review in one file. */
+const STATE_MACHINES = [
+  'src/cluster/cluster-state.ts',
+  'src/groups/consumer-group.ts',
+  'src/log/partition-log.ts',
+  'src/raft/raft.ts',
+];
+
 /** Lines of a function at most. */
 export const FUNCTION_LINES_MAX = 70;
 
@@ -58,14 +66,14 @@ export function banishedSyntax(file: TextFile): Breach[] {
   });
 }
 
-/** The command line hands the environment to src/config.ts, which alone knows what is in it. */
-const ENVIRONMENT_READERS = ['src/config.ts', 'src/cli/io.ts'];
+/** The command line hands the environment to src/base/config.ts, which alone knows what is in it. */
+const ENVIRONMENT_READERS = ['src/base/config.ts', 'src/cli/base/io.ts'];
 
 /** `process.env` anywhere else. */
 export function environmentReads(file: TextFile): Breach[] {
   if (ENVIRONMENT_READERS.includes(file.path)) return [];
   return findNodes(file, (node) =>
-    isProperty(node, 'process', 'env') ? 'process.env; read it in src/config.ts' : undefined,
+    isProperty(node, 'process', 'env') ? 'process.env; read it in src/base/config.ts' : undefined,
   );
 }
 
@@ -83,7 +91,7 @@ export function focusedOrSkippedTests(file: TextFile): Breach[] {
 /** Files longer than a reader takes in. */
 export function overlongFile(file: TextFile): Breach[] {
   const lines = file.text.trimEnd().split('\n').length;
-  if (lines <= FILE_LINES_MAX) return [];
+  if (lines <= FILE_LINES_MAX || STATE_MACHINES.includes(file.path)) return [];
   return [at(file, lines, `${String(lines)} lines, at most ${String(FILE_LINES_MAX)}; split it by concern`)];
 }
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { crc32c } from '../../src/crc32c.js';
+import { crc32c } from '../../src/base/crc32c.js';
 import { useNativeCrc32c } from '../../src/wire/native-crc32c.js';
 
 describe('the native CRC-32C', () => {

@@ -1,13 +1,13 @@
 /** `bellwether export` and `import`: a cluster, or some topics, as lines of JSON. */
 import type { Command } from 'commander';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { ToldError } from '../answer-errors.js';
-import { type Counts, exportCluster, importCluster, noCounts } from '../backup.js';
-import { withClient, withClientFlags } from '../client-command.js';
-import type { CliIo } from '../io.js';
-import { nonEmpty } from '../arguments.js';
-import { counted } from '../status-line.js';
-import { fileSource, textInput } from '../text-input.js';
+import { ToldError } from '../base/answer-errors.js';
+import { type Counts, exportCluster, importCluster, noCounts } from '../records/backup.js';
+import { withClient, withClientFlags } from '../base/client-command.js';
+import type { CliIo } from '../base/io.js';
+import { nonEmpty } from '../base/arguments.js';
+import { counted } from '../base/status-line.js';
+import { fileSource, textInput } from '../base/text-input.js';
 
 export function addBackupCommands(program: Command, io: CliIo): void {
   withClientFlags(program.command('export'))

@@ -3,11 +3,11 @@
 import type { Command } from 'commander';
 import type { OpenCluster } from '../../bridge/session.js';
 import type { ConnectOptions } from '../../client/index.js';
-import { ToldError } from '../answer-errors.js';
-import { addresses } from '../arguments.js';
-import { clusterOf } from '../client-command.js';
-import type { CliIo } from '../io.js';
-import { stopSignal } from '../stop-signal.js';
+import { ToldError } from '../base/answer-errors.js';
+import { addresses } from '../base/arguments.js';
+import { clusterOf } from '../base/client-command.js';
+import type { CliIo } from '../base/io.js';
+import { stopSignal } from '../base/stop-signal.js';
 
 interface Flags {
   readonly brokers?: readonly string[];
@@ -56,7 +56,7 @@ function running(cluster: ConnectOptions): OpenCluster {
 
 function embedded(io: CliIo, followsNetwork: boolean): OpenCluster {
   return async (nodeIds, nodeId) => {
-    const { harnessCluster } = await import('../harness-cluster.js');
+    const { harnessCluster } = await import('../harness/harness-cluster.js');
     const open = harnessCluster((level, message, facts) => {
       if (level === 'debug' || level === 'info') return;
       const line = `bellwether: ${level}: ${message} ${JSON.stringify(facts ?? {})}\n`;

@@ -1,14 +1,14 @@
 /** `bellwether broker list|add|remove|replace|can-stop`: which brokers are in the cluster. */
 import type { Command } from 'commander';
-import { namedAddress, nonEmpty, type NamedAddress } from '../arguments.js';
-import { ToldError } from '../answer-errors.js';
-import { withClient, withClientFlags } from '../client-command.js';
-import type { Context } from '../client-command.js';
+import { namedAddress, nonEmpty, type NamedAddress } from '../base/arguments.js';
+import { ToldError } from '../base/answer-errors.js';
+import { withClient, withClientFlags } from '../base/client-command.js';
+import type { Context } from '../base/client-command.js';
 import type { BrokerDescription } from '../../client/index.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import type { CliIo } from '../io.js';
-import { RELEASE_HEAD, releaseColumns } from '../release-columns.js';
-import { type Look, untilDone, type WaitFlags, withWaitFlags } from '../progress.js';
+import type { CliIo } from '../base/io.js';
+import { RELEASE_HEAD, releaseColumns } from '../reports/release-columns.js';
+import { type Look, untilDone, type WaitFlags, withWaitFlags } from '../base/progress.js';
 
 const SHOWING = 'broker list';
 

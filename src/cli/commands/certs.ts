@@ -1,11 +1,11 @@
 /** `bellwether certs`: makes the certificates of brokers and users, and says what is wrong with one. */
 import { type Command, InvalidArgumentError } from 'commander';
-import { addressProblem, isBrokerName, isUserName } from '../../config.js';
+import { addressProblem, isBrokerName, isUserName } from '../../base/config.js';
 import { addBroker, addUser, DAYS_DEFAULT, initAuthority } from '../../security/certificate-folder.js';
-import { ToldError } from '../answer-errors.js';
-import { addresses, integer } from '../arguments.js';
-import type { CliIo } from '../io.js';
-import { print } from '../output.js';
+import { ToldError } from '../base/answer-errors.js';
+import { addresses, integer } from '../base/arguments.js';
+import type { CliIo } from '../base/io.js';
+import { print } from '../base/output.js';
 
 /** Whom `certs init` makes a certificate for. */
 const FIRST_USER = 'admin';

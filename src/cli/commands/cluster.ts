@@ -1,7 +1,7 @@
 /** `bellwether cluster`: how leaders are spread over the brokers, and whether they go back by themselves. */
 import type { Command } from 'commander';
-import { type Context, withClient, withClientFlags } from '../client-command.js';
-import type { CliIo } from '../io.js';
+import { type Context, withClient, withClientFlags } from '../base/client-command.js';
+import type { CliIo } from '../base/io.js';
 
 export function addClusterCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('cluster'))

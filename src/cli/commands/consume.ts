@@ -1,17 +1,17 @@
 /** `bellwether consume TOPIC`: prints records as they come, with the habits of kcat. */
 import type { Command } from 'commander';
 import type { ConsumedRecord } from '../../client/index.js';
-import { integer } from '../arguments.js';
-import { type Context, withClient, withClientFlags } from '../client-command.js';
-import { delimiter } from '../escapes.js';
-import { type CliIo, OutputClosedError } from '../io.js';
-import { jsonBytes } from '../output.js';
-import { type Reading, readPartitions } from '../partition-readers.js';
-import { extentOf, type Position, positionFlag } from '../positions.js';
-import { type RecordFormat, recordFormat } from '../record-format.js';
-import { counted, StatusLine } from '../status-line.js';
-import { stopSignal } from '../stop-signal.js';
-import { INT32_MAX } from '../../limits.js';
+import { integer } from '../base/arguments.js';
+import { type Context, withClient, withClientFlags } from '../base/client-command.js';
+import { delimiter } from '../records/escapes.js';
+import { type CliIo, OutputClosedError } from '../base/io.js';
+import { jsonBytes } from '../base/output.js';
+import { type Reading, readPartitions } from '../records/partition-readers.js';
+import { extentOf, type Position, positionFlag } from '../records/positions.js';
+import { type RecordFormat, recordFormat } from '../records/record-format.js';
+import { counted, StatusLine } from '../base/status-line.js';
+import { stopSignal } from '../base/stop-signal.js';
+import { INT32_MAX } from '../../base/limits.js';
 
 const COUNT_MAX = 1_000_000_000_000;
 

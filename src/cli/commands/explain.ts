@@ -1,13 +1,13 @@
 /** `bellwether explain TOPIC PARTITION`: why this broker leads and not the preferred one, or why nobody does. */
 import type { Command } from 'commander';
 import type { LeaderExplanation, PartitionRef } from '../../client/index.js';
-import { integer } from '../arguments.js';
-import { withClient, withClientFlags } from '../client-command.js';
-import type { CliIo } from '../io.js';
-import { changeDocument, changeSection } from '../leadership-report.js';
-import { changeSentence, standingWords, timeText } from '../leadership-words.js';
-import type { Section } from '../output.js';
-import { INT32_MAX } from '../../limits.js';
+import { integer } from '../base/arguments.js';
+import { withClient, withClientFlags } from '../base/client-command.js';
+import type { CliIo } from '../base/io.js';
+import { changeDocument, changeSection } from '../reports/leadership-report.js';
+import { changeSentence, standingWords, timeText } from '../reports/leadership-words.js';
+import type { Section } from '../base/output.js';
+import { INT32_MAX } from '../../base/limits.js';
 
 export function addExplainCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('explain'))

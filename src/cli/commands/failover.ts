@@ -1,12 +1,12 @@
 /** `bellwether failover TOPIC PARTITION`: moves leadership away from a broker. */
 import type { Command } from 'commander';
 import type { FailoverResult, PartitionRef } from '../../client/index.js';
-import { integer, nonEmpty } from '../arguments.js';
-import { withClient, withClientFlags } from '../client-command.js';
-import type { CliIo } from '../io.js';
-import { printMove, withMoveFlags } from '../leadership-move.js';
-import type { MoveFlags } from '../leadership-move.js';
-import { INT32_MAX } from '../../limits.js';
+import { integer, nonEmpty } from '../base/arguments.js';
+import { withClient, withClientFlags } from '../base/client-command.js';
+import type { CliIo } from '../base/io.js';
+import { printMove, withMoveFlags } from './leadership-move.js';
+import type { MoveFlags } from './leadership-move.js';
+import { INT32_MAX } from '../../base/limits.js';
 
 interface FailoverFlags extends MoveFlags {
   readonly failedLeader: string;

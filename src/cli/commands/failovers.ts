@@ -1,12 +1,12 @@
 /** `bellwether failovers [TOPIC [PARTITION]]`: why leadership moved lately, and where the time went. */
 import type { Command } from 'commander';
-import { integer, nonEmpty } from '../arguments.js';
-import { withClient, withClientFlags } from '../client-command.js';
-import type { CliIo } from '../io.js';
-import { changeDocument, changeSection } from '../leadership-report.js';
-import { changeSentence, timeText } from '../leadership-words.js';
-import { INT32_MAX } from '../../limits.js';
-import { COLUMNS_DEFAULT } from '../table.js';
+import { integer, nonEmpty } from '../base/arguments.js';
+import { withClient, withClientFlags } from '../base/client-command.js';
+import type { CliIo } from '../base/io.js';
+import { changeDocument, changeSection } from '../reports/leadership-report.js';
+import { changeSentence, timeText } from '../reports/leadership-words.js';
+import { INT32_MAX } from '../../base/limits.js';
+import { COLUMNS_DEFAULT } from '../base/table.js';
 
 /** Failovers that a broker lists at most. */
 const LIMIT_MAX = 1000;

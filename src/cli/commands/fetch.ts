@@ -1,13 +1,13 @@
 /** `bellwether fetch TOPIC PARTITION`: reads records. */
 import type { Command } from 'commander';
 import type { ConsumedRecord, FetchResult } from '../../client/index.js';
-import { integer, offsetOrPosition } from '../arguments.js';
-import { withClient, withClientFlags } from '../client-command.js';
-import type { Context } from '../client-command.js';
-import type { CliIo } from '../io.js';
-import { jsonBytes, tabSeparated, textBytes } from '../output.js';
-import type { Cell } from '../output.js';
-import { FETCH_RECORDS_MAX, INT32_MAX } from '../../limits.js';
+import { integer, offsetOrPosition } from '../base/arguments.js';
+import { withClient, withClientFlags } from '../base/client-command.js';
+import type { Context } from '../base/client-command.js';
+import type { CliIo } from '../base/io.js';
+import { jsonBytes, tabSeparated, textBytes } from '../base/output.js';
+import type { Cell } from '../base/output.js';
+import { FETCH_RECORDS_MAX, INT32_MAX } from '../../base/limits.js';
 
 /** Records read when neither --count nor --follow says otherwise. */
 const COUNT_DEFAULT = 500;

@@ -1,10 +1,10 @@
 /** `bellwether grant`, `revoke` and `grants`: what users may do. */
 import { Argument, type Command } from 'commander';
 import type { Grant } from '../../client/index.js';
-import { nonEmpty } from '../arguments.js';
-import { type Context, withClient, withClientFlags } from '../client-command.js';
+import { nonEmpty } from '../base/arguments.js';
+import { type Context, withClient, withClientFlags } from '../base/client-command.js';
 import { type Right, RIGHTS } from '../../cluster/users.js';
-import type { CliIo } from '../io.js';
+import type { CliIo } from '../base/io.js';
 
 export function addGrantCommands(program: Command, io: CliIo): void {
   withGrantArguments(program.command('grant'))

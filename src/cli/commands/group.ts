@@ -3,8 +3,8 @@
 import type { Command } from 'commander';
 import type { GroupMember } from '../../client/index.js';
 import { GROUPS_TOPIC } from '../../groups/groups-topic.js';
-import { type Context, withClient, withClientFlags } from '../client-command.js';
-import type { CliIo } from '../io.js';
+import { type Context, withClient, withClientFlags } from '../base/client-command.js';
+import type { CliIo } from '../base/io.js';
 import { offsetSection, withLag } from './offsets.js';
 
 export function addGroupCommand(program: Command, io: CliIo): void {

@@ -1,9 +1,9 @@
 /** `bellwether health`: whether each broker can take part in commits, and why not. */
 import type { Command } from 'commander';
-import { type Context, withClient, withClientFlags } from '../client-command.js';
-import type { CliIo } from '../io.js';
-import { RELEASE_HEAD, releaseColumns } from '../release-columns.js';
-import { UnhealthyError } from '../answer-errors.js';
+import { type Context, withClient, withClientFlags } from '../base/client-command.js';
+import type { CliIo } from '../base/io.js';
+import { RELEASE_HEAD, releaseColumns } from '../reports/release-columns.js';
+import { UnhealthyError } from '../base/answer-errors.js';
 
 export function addHealthCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('health'))

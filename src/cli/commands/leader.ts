@@ -1,9 +1,9 @@
 /** `bellwether leader TOPIC PARTITION`: who leads a partition. */
 import type { Command } from 'commander';
-import { integer } from '../arguments.js';
-import { withClient, withClientFlags } from '../client-command.js';
-import type { CliIo } from '../io.js';
-import { INT32_MAX } from '../../limits.js';
+import { integer } from '../base/arguments.js';
+import { withClient, withClientFlags } from '../base/client-command.js';
+import type { CliIo } from '../base/io.js';
+import { INT32_MAX } from '../../base/limits.js';
 
 export function addLeaderCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('leader'))

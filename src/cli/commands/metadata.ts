@@ -1,8 +1,8 @@
 /** `bellwether metadata [TOPIC...]`: brokers, topics and leaders. */
 import type { Command } from 'commander';
-import { withClient, withClientFlags } from '../client-command.js';
-import type { CliIo } from '../io.js';
-import { partitionSection, topicDocument } from '../topic-report.js';
+import { withClient, withClientFlags } from '../base/client-command.js';
+import type { CliIo } from '../base/io.js';
+import { partitionSection, topicDocument } from '../reports/topic-report.js';
 
 export function addMetadataCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('metadata'))

@@ -3,14 +3,14 @@ import type { Command } from 'commander';
 import { GROUPS_TOPIC } from '../../groups/groups-topic.js';
 import type { BellwetherClient, PartitionRef, StoredOffset } from '../../client/index.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { integer, type Moment, offsetOrMoment } from '../arguments.js';
-import { withClient, withClientFlags } from '../client-command.js';
-import type { Context } from '../client-command.js';
-import type { CliIo } from '../io.js';
-import { inTurns } from '../../in-turns.js';
-import type { Section } from '../output.js';
-import { offsetOutOfRange } from '../offset-error.js';
-import { INT32_MAX } from '../../limits.js';
+import { integer, type Moment, offsetOrMoment } from '../base/arguments.js';
+import { withClient, withClientFlags } from '../base/client-command.js';
+import type { Context } from '../base/client-command.js';
+import type { CliIo } from '../base/io.js';
+import { inTurns } from '../../base/in-turns.js';
+import type { Section } from '../base/output.js';
+import { offsetOutOfRange } from '../records/offset-error.js';
+import { INT32_MAX } from '../../base/limits.js';
 
 /** Partitions that one call of FetchOffsets names. */
 const PARTITIONS_A_CALL = 1_000;

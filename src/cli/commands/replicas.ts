@@ -1,13 +1,13 @@
 /** `bellwether topic reassign` and `topic delete-records`: what moves or deletes the data of a partition. */
 import type { Command } from 'commander';
-import { brokerNames, integer } from '../arguments.js';
-import { withClient, withClientFlags } from '../client-command.js';
-import type { Context } from '../client-command.js';
+import { brokerNames, integer } from '../base/arguments.js';
+import { withClient, withClientFlags } from '../base/client-command.js';
+import type { Context } from '../base/client-command.js';
 import type { PartitionRef, Reassignment } from '../../client/index.js';
-import type { CliIo } from '../io.js';
-import type { Cell } from '../output.js';
-import { untilDone, type WaitFlags, withWaitFlags } from '../progress.js';
-import { INT32_MAX } from '../../limits.js';
+import type { CliIo } from '../base/io.js';
+import type { Cell } from '../base/output.js';
+import { untilDone, type WaitFlags, withWaitFlags } from '../base/progress.js';
+import { INT32_MAX } from '../../base/limits.js';
 
 interface ReassignFlags extends WaitFlags {
   readonly replicas?: readonly string[];

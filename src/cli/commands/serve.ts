@@ -1,16 +1,17 @@
 /** `bellwether serve`: one broker, until it is told to stop. */
 import type { Command } from 'commander';
-import { DEFAULT_CLUSTER_NAME, logLevel } from '../../config.js';
+import { DEFAULT_CLUSTER_NAME, logLevel } from '../../base/config.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { BoundBroker, RunningBroker } from '../../server/start-broker.js';
-import { DamagedSegmentError, hasForgotten } from '../../storage/storage-errors.js';
-import { removedText } from '../broker-end.js';
-import type { GatheredSettings } from '../broker-settings.js';
-import type { CliIo } from '../io.js';
-import { LEADER_BALANCE } from '../leader-balance.js';
-import { print } from '../output.js';
-import { stopSignal } from '../stop-signal.js';
-import { compiledAhead, letHeapGrow } from '../v8-flags.js';
+import { hasForgotten } from '../../storage/fs/storage-errors.js';
+import { removedText } from '../launch/broker-end.js';
+import type { GatheredSettings } from '../launch/broker-settings.js';
+import type { CliIo } from '../base/io.js';
+import { LEADER_BALANCE } from '../launch/leader-balance.js';
+import { print } from '../base/output.js';
+import { stopSignal } from '../base/stop-signal.js';
+import { compiledAhead, letHeapGrow } from '../launch/v8-flags.js';
+import { DamagedSegmentError } from '../../storage/format/damaged-segment-error.js';
 
 export function addServeCommand(program: Command, io: CliIo): void {
   program
@@ -78,7 +79,7 @@ async function serve(io: CliIo, flags: Readonly<Record<string, unknown>>, comman
   const settings = await gathered(io, flags, command);
   if (flags['check'] === true) return check(io, settings);
   const { config } = settings;
-  const { createLog } = await import('../logger.js');
+  const { createLog } = await import('../base/logger.js');
   const [{ bindBroker }, { rejoin }] = await compiledAhead(() =>
     Promise.all([import('../../server/start-broker.js'), import('../../server/rejoin.js')]),
   );
@@ -159,7 +160,7 @@ async function gathered(
   flags: Readonly<Record<string, unknown>>,
   command: Command,
 ): Promise<GatheredSettings> {
-  const { gatherSettings } = await import('../broker-settings.js');
+  const { gatherSettings } = await import('../launch/broker-settings.js');
   try {
     return await gatherSettings(flags, io.env);
   } catch (error) {

@@ -1,13 +1,13 @@
 /** `bellwether topic create|list|describe|alter|delete`; what moves or deletes data is in replicas.ts. */
 import type { Command } from 'commander';
-import { configEntries, configNames, integer } from '../arguments.js';
-import { withClient, withClientFlags } from '../client-command.js';
-import type { Context } from '../client-command.js';
+import { configEntries, configNames, integer } from '../base/arguments.js';
+import { withClient, withClientFlags } from '../base/client-command.js';
+import type { Context } from '../base/client-command.js';
 import type { LogSummary, TopicConfig, TopicConfigName, TopicDescription } from '../../client/index.js';
-import type { CliIo } from '../io.js';
-import { configDocument, configSection, partitionSection, topicDocument } from '../topic-report.js';
+import type { CliIo } from '../base/io.js';
+import { configDocument, configSection, partitionSection, topicDocument } from '../reports/topic-report.js';
 import { addDeleteRecords, addReassign } from './replicas.js';
-import { BROKERS_MAX, PARTITIONS_MAX } from '../../limits.js';
+import { BROKERS_MAX, PARTITIONS_MAX } from '../../base/limits.js';
 
 const CONFIG_HELP =
   'set an entry of the configuration, such as retention_ms=86400000 (-1: no limit) or cleanup_policy=compact; may be repeated';

@@ -1,11 +1,11 @@
 /** `bellwether transfer TOPIC PARTITION`: hands leadership over from whoever has it. */
 import type { Command } from 'commander';
-import { integer, nonEmpty } from '../arguments.js';
-import { withClient, withClientFlags } from '../client-command.js';
-import type { CliIo } from '../io.js';
-import { printMove, withMoveFlags } from '../leadership-move.js';
-import type { MoveFlags } from '../leadership-move.js';
-import { INT32_MAX } from '../../limits.js';
+import { integer, nonEmpty } from '../base/arguments.js';
+import { withClient, withClientFlags } from '../base/client-command.js';
+import type { CliIo } from '../base/io.js';
+import { printMove, withMoveFlags } from './leadership-move.js';
+import type { MoveFlags } from './leadership-move.js';
+import { INT32_MAX } from '../../base/limits.js';
 
 interface TransferFlags extends MoveFlags {
   readonly to?: string;

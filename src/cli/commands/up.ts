@@ -3,17 +3,17 @@
 import { join } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { BellwetherClient, ClusterMetadata } from '../../client/index.js';
-import { LOCAL_CLUSTER } from '../../config.js';
+import { LOCAL_CLUSTER } from '../../base/config.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { localCertificates, type UserFiles } from '../../security/certificate-folder.js';
-import { integer, nonEmpty } from '../arguments.js';
-import { type BrokerEnd, saysNoMember, startFailed } from '../broker-end.js';
-import type { CliIo } from '../io.js';
-import { LEADER_BALANCE, onOrOff } from '../leader-balance.js';
-import { furtherBrokers, type LocalCluster, localNames, startLocalCluster } from '../local-cluster.js';
-import { stopSignal } from '../stop-signal.js';
-import { introduce, lossText, noneLeft, type UpState } from '../up-report.js';
-import { COOL_DOWN_MS_MAX, PARTITIONS_MAX } from '../../limits.js';
+import { integer, nonEmpty } from '../base/arguments.js';
+import { type BrokerEnd, saysNoMember, startFailed } from '../launch/broker-end.js';
+import type { CliIo } from '../base/io.js';
+import { LEADER_BALANCE, onOrOff } from '../launch/leader-balance.js';
+import { furtherBrokers, type LocalCluster, localNames, startLocalCluster } from '../launch/local-cluster.js';
+import { stopSignal } from '../base/stop-signal.js';
+import { introduce, lossText, noneLeft, type UpState } from '../launch/up-report.js';
+import { COOL_DOWN_MS_MAX, PARTITIONS_MAX } from '../../base/limits.js';
 
 /** How long the cluster may take until every broker serves. */
 const START_TIMEOUT_MS = 30_000;
@@ -179,7 +179,7 @@ interface Start {
 async function prepare(cluster: LocalCluster, { ends, tls, topics, aborted }: Start): Promise<UpState> {
   await cluster.listening;
   const [{ clusterStarted, partitionsLed }, { connect }] = await Promise.all([
-    import('../cluster-start.js'),
+    import('../launch/cluster-start.js'),
     import('../../client/index.js'),
   ]);
   const members = () => cluster.running.filter(({ id }) => !cluster.waiting.has(id));

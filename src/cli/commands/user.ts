@@ -1,9 +1,9 @@
 /** `bellwether user add|remove|list` and `bellwether token create|revoke`: who may show who it is. */
 import type { Command } from 'commander';
-import { integer, nonEmpty } from '../arguments.js';
-import { type Context, withClient, withClientFlags } from '../client-command.js';
-import { BYTES_PER_SECOND_MIN } from '../../limits.js';
-import type { CliIo } from '../io.js';
+import { integer, nonEmpty } from '../base/arguments.js';
+import { type Context, withClient, withClientFlags } from '../base/client-command.js';
+import { BYTES_PER_SECOND_MIN } from '../../base/limits.js';
+import type { CliIo } from '../base/io.js';
 import { noteWhetherRightsHold } from './grant.js';
 
 const USER = ['<user>', 'name of the user', nonEmpty] as const;

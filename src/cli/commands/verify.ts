@@ -4,15 +4,15 @@ import { RECORDS_MAX, RECORDS_PER_PARTITION_MAX } from '../../verify/limits.js';
 import { FAULTS, type Fault } from '../../verify/fault-injection.js';
 import type { Verdict } from '../../verify/verdict.js';
 import type { VerifyOptions } from '../../verify/verify.js';
-import { AnomalyError } from '../answer-errors.js';
-import { addresses, durationMs, integer } from '../arguments.js';
-import { clusterOf, formatOf, saysBootstrap, withClientFlags } from '../client-command.js';
-import type { CliIo } from '../io.js';
-import { type Format, print } from '../output.js';
-import { knowsSockets } from '../sockets-of.js';
-import { StatusLine } from '../status-line.js';
-import { stopSignal } from '../stop-signal.js';
-import { progressText, verdictReport } from '../verify-report.js';
+import { AnomalyError } from '../base/answer-errors.js';
+import { addresses, durationMs, integer } from '../base/arguments.js';
+import { clusterOf, formatOf, saysBootstrap, withClientFlags } from '../base/client-command.js';
+import type { CliIo } from '../base/io.js';
+import { type Format, print } from '../base/output.js';
+import { knowsSockets } from '../harness/sockets-of.js';
+import { StatusLine } from '../base/status-line.js';
+import { stopSignal } from '../base/stop-signal.js';
+import { progressText, verdictReport } from '../reports/verify-report.js';
 
 const SECONDS_MAX = 86_400;
 const RATE_MAX = 20_000;
@@ -127,7 +127,7 @@ async function verifyLocal(
   line: StatusLine,
 ): Promise<Verdict> {
   const [{ BreakableCluster }, { verify }] = await Promise.all([
-    import('../breakable-cluster.js'),
+    import('../harness/breakable-cluster.js'),
     import('../../verify/verify.js'),
   ]);
   let lose: (error: Error) => void = () => undefined;

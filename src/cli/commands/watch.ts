@@ -1,14 +1,14 @@
 /** `bellwether watch`: every change of leadership, one line each, as it comes. */
 import type { Command } from 'commander';
 import type { LeadershipChange } from '../../client/index.js';
-import { integer, nonEmpty } from '../arguments.js';
-import { withClient, withClientFlags } from '../client-command.js';
-import type { Context } from '../client-command.js';
-import type { CliIo } from '../io.js';
-import { changeDocument, changeRow } from '../leadership-report.js';
-import { changeSentence, firstWriteSentence, timeText } from '../leadership-words.js';
-import { tabSeparated } from '../output.js';
-import { stopSignal } from '../stop-signal.js';
+import { integer, nonEmpty } from '../base/arguments.js';
+import { withClient, withClientFlags } from '../base/client-command.js';
+import type { Context } from '../base/client-command.js';
+import type { CliIo } from '../base/io.js';
+import { changeDocument, changeRow } from '../reports/leadership-report.js';
+import { changeSentence, firstWriteSentence, timeText } from '../reports/leadership-words.js';
+import { tabSeparated } from '../base/output.js';
+import { stopSignal } from '../base/stop-signal.js';
 
 /** Changes that may be waited for. */
 const COUNT_MAX = 1_000_000;

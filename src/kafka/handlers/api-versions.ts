@@ -1,6 +1,6 @@
-import { API_VERSIONS } from '../apis.js';
-import { KAFKA_ERROR } from '../error-codes.js';
-import { serve, type Served } from '../handler.js';
+import { API_VERSIONS } from '../protocol/apis.js';
+import { KAFKA_ERROR } from '../protocol/error-codes.js';
+import { serve, type Served } from './handler.js';
 
 /** As Kafka has it, the name and version of a client's software. */
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;

@@ -1,10 +1,10 @@
-import { LIMITS } from '../../broker/limits.js';
+import { LIMITS } from '../../broker/base/limits.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { NO_OPERATIONS } from '../apis.js';
-import { DESCRIBE_ACLS, DESCRIBE_CLUSTER, DESCRIBE_LOG_DIRS } from '../admin-apis.js';
-import { endpointsOf, NO_BROKER } from '../endpoints.js';
-import { KAFKA_ERROR } from '../error-codes.js';
-import { serve } from '../handler.js';
+import { NO_OPERATIONS } from '../protocol/apis.js';
+import { DESCRIBE_ACLS, DESCRIBE_CLUSTER, DESCRIBE_LOG_DIRS } from '../protocol/admin-apis.js';
+import { endpointsOf, NO_BROKER } from './endpoints.js';
+import { KAFKA_ERROR } from '../protocol/error-codes.js';
+import { serve } from './handler.js';
 
 const CALL = { timeoutMs: LIMITS.defaultTimeoutMs };
 const BROKERS = 1;

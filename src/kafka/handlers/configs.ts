@@ -1,9 +1,9 @@
-import { LIMITS } from '../../broker/limits.js';
+import { LIMITS } from '../../broker/base/limits.js';
 import { TOPIC_CONFIG_NAMES } from '../../cluster/topic-config.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { ALTER_CONFIGS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS } from '../admin-apis.js';
-import { codeOf, KAFKA_ERROR } from '../error-codes.js';
-import { type RequestContext, serve } from '../handler.js';
+import { ALTER_CONFIGS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS } from '../protocol/admin-apis.js';
+import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
+import { type RequestContext, serve } from './handler.js';
 import {
   changedList,
   describeSettings,
@@ -11,7 +11,7 @@ import {
   namesOf,
   readOnly,
   settingsOf,
-} from '../topic-settings.js';
+} from './topic-settings.js';
 
 const CALL = { timeoutMs: LIMITS.defaultTimeoutMs };
 

@@ -1,9 +1,9 @@
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import type { FetchOutcome } from '../../service/fetch-partitions.js';
-import { FETCH } from '../apis.js';
-import { leaderHints, NO_BROKER } from '../endpoints.js';
-import { codeOf, KAFKA_ERROR } from '../error-codes.js';
-import { serve } from '../handler.js';
+import type { FetchOutcome } from '../../service/records/fetch-partitions.js';
+import { FETCH } from '../protocol/apis.js';
+import { leaderHints, NO_BROKER } from './endpoints.js';
+import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
+import { serve } from './handler.js';
 
 /** Bytes of records in one answer, whatever the client allows; a larger first batch comes all the same. */
 const ANSWER_BYTES_MAX = 8_388_608;

@@ -1,9 +1,9 @@
 import { BellwetherError, type Reason } from '../../errors/bellwether-error.js';
 import { isRefusal, type Refusal } from '../../groups/membership.js';
-import { endpointsOf, NO_BROKER } from '../endpoints.js';
-import { codeOf, codeOfRefusal, KAFKA_ERROR } from '../error-codes.js';
-import { FIND_COORDINATOR, HEARTBEAT, JOIN_GROUP, LEAVE_GROUP, SYNC_GROUP } from '../group-apis.js';
-import { type RequestContext, serve } from '../handler.js';
+import { endpointsOf, NO_BROKER } from './endpoints.js';
+import { codeOf, codeOfRefusal, KAFKA_ERROR } from '../protocol/error-codes.js';
+import { FIND_COORDINATOR, HEARTBEAT, JOIN_GROUP, LEAVE_GROUP, SYNC_GROUP } from '../protocol/group-apis.js';
+import { type RequestContext, serve } from './handler.js';
 
 /** Waits of members end by the group's own rules. */
 const MEMBERSHIP = { timeoutMs: Infinity };

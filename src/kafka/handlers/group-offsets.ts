@@ -1,10 +1,10 @@
-import { LIMITS } from '../../broker/limits.js';
+import { LIMITS } from '../../broker/base/limits.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { isRefusal } from '../../groups/membership.js';
-import type { PartitionRef } from '../../service/operation.js';
-import { codeOf, codeOfRefusal, KAFKA_ERROR } from '../error-codes.js';
-import { OFFSET_COMMIT, OFFSET_FETCH } from '../group-apis.js';
-import { type RequestContext, serve } from '../handler.js';
+import type { PartitionRef } from '../../service/call/operation.js';
+import { codeOf, codeOfRefusal, KAFKA_ERROR } from '../protocol/error-codes.js';
+import { OFFSET_COMMIT, OFFSET_FETCH } from '../protocol/group-apis.js';
+import { type RequestContext, serve } from './handler.js';
 
 const CALL = { timeoutMs: LIMITS.defaultTimeoutMs };
 const NONE = -1;

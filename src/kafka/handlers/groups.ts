@@ -1,10 +1,10 @@
-import { LIMITS } from '../../broker/limits.js';
+import { LIMITS } from '../../broker/base/limits.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { NO_OPERATIONS } from '../apis.js';
+import { NO_OPERATIONS } from '../protocol/apis.js';
 import { isRefusal } from '../../groups/membership.js';
-import { codeOf, codeOfRefusal, KAFKA_ERROR } from '../error-codes.js';
-import { DELETE_GROUPS, DESCRIBE_GROUPS, LIST_GROUPS, OFFSET_DELETE } from '../group-apis.js';
-import { serve } from '../handler.js';
+import { codeOf, codeOfRefusal, KAFKA_ERROR } from '../protocol/error-codes.js';
+import { DELETE_GROUPS, DESCRIBE_GROUPS, LIST_GROUPS, OFFSET_DELETE } from '../protocol/group-apis.js';
+import { serve } from './handler.js';
 import { orRefusal } from './group-members.js';
 
 const CALL = { timeoutMs: LIMITS.defaultTimeoutMs };

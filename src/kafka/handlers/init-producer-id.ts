@@ -1,7 +1,7 @@
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { INIT_PRODUCER_ID } from '../apis.js';
-import { codeOf, KAFKA_ERROR } from '../error-codes.js';
-import { serve } from '../handler.js';
+import { INIT_PRODUCER_ID } from '../protocol/apis.js';
+import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
+import { serve } from './handler.js';
 
 const TIMEOUT_MS = 5_000;
 const NONE = { producerId: -1, producerEpoch: -1 };

@@ -1,8 +1,8 @@
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import type { OffsetPosition } from '../../service/records.js';
-import { LIST_OFFSETS } from '../apis.js';
-import { codeOf, KAFKA_ERROR } from '../error-codes.js';
-import { type RequestContext, serve } from '../handler.js';
+import type { OffsetPosition } from '../../service/records/records.js';
+import { LIST_OFFSETS } from '../protocol/apis.js';
+import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
+import { type RequestContext, serve } from './handler.js';
 
 /** Longest wait for a quorum that confirms who leads. */
 const TIMEOUT_MS = 5_000;

@@ -1,8 +1,8 @@
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { MECHANISMS } from '../../service/login.js';
-import { KAFKA_ERROR } from '../error-codes.js';
-import { type ClientConnection, serve } from '../handler.js';
-import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../login-apis.js';
+import { MECHANISMS } from '../../service/auth/login.js';
+import { KAFKA_ERROR } from '../protocol/error-codes.js';
+import { type ClientConnection, serve } from './handler.js';
+import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../protocol/login-apis.js';
 
 const CALL = { timeoutMs: Infinity };
 /** Whoever guesses waits for this long each time. */

@@ -1,10 +1,10 @@
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { GROUPS_TOPIC } from '../../groups/groups-topic.js';
-import type { PartitionDescription, TopicDescription } from '../../service/topic-description.js';
-import { METADATA, NO_OPERATIONS } from '../apis.js';
-import { type Endpoint, endpointsOf, NO_BROKER } from '../endpoints.js';
-import { codeOf, KAFKA_ERROR } from '../error-codes.js';
-import { type RequestContext, serve } from '../handler.js';
+import type { PartitionDescription, TopicDescription } from '../../service/topics/topic-description.js';
+import { METADATA, NO_OPERATIONS } from '../protocol/apis.js';
+import { type Endpoint, endpointsOf, NO_BROKER } from './endpoints.js';
+import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
+import { type RequestContext, serve } from './handler.js';
 
 /** Longest time for which the creation of a topic is waited for. */
 const CREATE_MS_MAX = 5_000;

@@ -1,4 +1,4 @@
-import { LIMITS } from '../../broker/limits.js';
+import { LIMITS } from '../../broker/base/limits.js';
 import { hostsOf } from '../../cluster/desired.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import {
@@ -7,10 +7,10 @@ import {
   DELETE_RECORDS,
   ELECT_LEADERS,
   LIST_PARTITION_REASSIGNMENTS,
-} from '../admin-apis.js';
-import { brokerNames } from '../endpoints.js';
-import { codeOf, KAFKA_ERROR, type KafkaOperation } from '../error-codes.js';
-import { type RequestContext, serve } from '../handler.js';
+} from '../protocol/admin-apis.js';
+import { brokerNames } from './endpoints.js';
+import { codeOf, KAFKA_ERROR, type KafkaOperation } from '../protocol/error-codes.js';
+import { type RequestContext, serve } from './handler.js';
 
 function callOf(timeoutMs: number) {
   return { timeoutMs: Math.min(Math.max(timeoutMs, 1), LIMITS.timeoutMsMax) };

@@ -1,12 +1,12 @@
-import { LIMITS } from '../../broker/limits.js';
+import { LIMITS } from '../../broker/base/limits.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import type { ProduceOutcome } from '../../service/produce-lanes.js';
-import type { ProduceRequest } from '../../service/records.js';
-import { PRODUCE } from '../apis.js';
-import { leaderHints, type LeaderHints } from '../endpoints.js';
-import { codeOf, KAFKA_ERROR } from '../error-codes.js';
-import { serve } from '../handler.js';
-import type { ValueOf } from '../schema.js';
+import type { ProduceOutcome } from '../../service/records/produce-lanes.js';
+import type { ProduceRequest } from '../../service/records/records.js';
+import { PRODUCE } from '../protocol/apis.js';
+import { leaderHints, type LeaderHints } from './endpoints.js';
+import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
+import { serve } from './handler.js';
+import type { ValueOf } from '../protocol/schema.js';
 
 /**
  * First version with record batches of today. Those before are said to be served, as older librdkafka compresses nothing

@@ -1,11 +1,11 @@
-import { LIMITS } from '../../broker/limits.js';
+import { LIMITS } from '../../broker/base/limits.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { brokerNames } from '../endpoints.js';
-import { codeOf, KAFKA_ERROR } from '../error-codes.js';
-import { type RequestContext, serve } from '../handler.js';
-import type { ValueOf } from '../schema.js';
-import { settingsOf } from '../topic-settings.js';
-import { CREATE_TOPICS, DELETE_TOPICS } from '../topic-apis.js';
+import { brokerNames } from './endpoints.js';
+import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
+import { type RequestContext, serve } from './handler.js';
+import type { ValueOf } from '../protocol/schema.js';
+import { settingsOf } from './topic-settings.js';
+import { CREATE_TOPICS, DELETE_TOPICS } from '../protocol/topic-apis.js';
 
 /** "What is usual." */
 const DEFAULT = -1;

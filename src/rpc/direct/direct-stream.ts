@@ -4,7 +4,7 @@
  */
 
 import type { Socket } from 'node:net';
-import { lendChunks } from '../../socket-reads.js';
+import { lendChunks } from '../../net/socket-reads.js';
 import { FLAG, FRAME, frame, MESSAGE_PREFIX_BYTES, STREAM, windowUpdate } from './frames.js';
 import { type Frame, MessageReader } from './message-reader.js';
 import { MessageWriter } from './message-writer.js';

@@ -9,7 +9,7 @@ import {
   UnreadyReason,
 } from '../../../gen/bellwether/v1/admin_service.js';
 import type { Service } from '../../service/service.js';
-import type { Setting } from '../../service/settings.js';
+import type { Setting } from '../../service/topics/settings.js';
 import { type AdapterOptions, adaptUnary, type ServiceHandlers } from '../adapt.js';
 import { given } from '../fields.js';
 import { moveToWire } from './partition.js';

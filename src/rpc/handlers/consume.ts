@@ -6,14 +6,14 @@ import {
   FetchFormat,
   OffsetPosition,
 } from '../../../gen/bellwether/v1/log_service.js';
-import type { ConsumeRequest as ServiceRequest } from '../../service/consume.js';
-import { invalid } from '../../service/fields.js';
+import type { ConsumeRequest as ServiceRequest } from '../../service/records/consume.js';
+import { invalid } from '../../service/call/fields.js';
 import type { Service } from '../../service/service.js';
-import type { Fetched } from '../../broker/partition-host.js';
+import type { Fetched } from '../../broker/partition/partition-host.js';
 import type { AnswerStream } from '../adapt-stream.js';
 import { batchesFor, decodeBatches } from '../convert-records.js';
 import { formatField, given } from '../fields.js';
-import { FETCH_RECORDS_MAX } from '../../limits.js';
+import { FETCH_RECORDS_MAX } from '../../base/limits.js';
 
 /** Bytes of a response beside its records, at most. */
 const ENVELOPE_BYTES = 64;

@@ -9,10 +9,10 @@ import {
   OffsetPosition,
   type ProduceRequest,
 } from '../../../gen/bellwether/v1/log_service.js';
-import { LIMITS } from '../../broker/limits.js';
-import { LISTED_RECORDS_MAX, FETCH_RECORDS_MAX } from '../../limits.js';
-import { checkCount, checkInt, invalid } from '../../service/fields.js';
-import type { FetchedFromTopic, OffsetPosition as ServicePosition } from '../../service/records.js';
+import { LIMITS } from '../../broker/base/limits.js';
+import { LISTED_RECORDS_MAX, FETCH_RECORDS_MAX } from '../../base/limits.js';
+import { checkCount, checkInt, invalid } from '../../service/call/fields.js';
+import type { FetchedFromTopic, OffsetPosition as ServicePosition } from '../../service/records/records.js';
 import type { Service } from '../../service/service.js';
 import { encodeConsumeResponse, encodeFetchResponse } from '../../wire/batch-codec.js';
 import { decodeProduceStreamRequest, encodeProduceStreamResponse } from '../../wire/produce-stream-codec.js';

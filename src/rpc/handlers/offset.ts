@@ -6,7 +6,7 @@ import {
   type OffsetServiceServer,
 } from '../../../gen/bellwether/v1/offset_service.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
-import type { Share } from '../../service/group-stream.js';
+import type { Share } from '../../service/groups/group-stream.js';
 import type { Service } from '../../service/service.js';
 import { given } from '../fields.js';
 import { type AnswerStream, adaptServerStream } from '../adapt-stream.js';

@@ -6,8 +6,8 @@ import {
   type PartitionServiceServer,
   WatchLeadershipResponse,
 } from '../../../gen/bellwether/v1/partition_service.js';
-import type { FailoverResult } from '../../broker/failover.js';
-import { LIMITS } from '../../broker/limits.js';
+import type { FailoverResult } from '../../broker/leadership/failover.js';
+import { LIMITS } from '../../broker/base/limits.js';
 import type { Service } from '../../service/service.js';
 import { type AdapterOptions, adaptUnary, type ServiceHandlers } from '../adapt.js';
 import { adaptServerStream, type AnswerStream } from '../adapt-stream.js';

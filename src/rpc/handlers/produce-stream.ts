@@ -1,11 +1,11 @@
 /** LogService.ProduceStream: the writes of a client as messages, and their answers. */
 
 import { type ProduceStreamRequest, ProduceStreamResponse } from '../../../gen/bellwether/v1/log_service.js';
-import type { Acks } from '../../broker/partition-host.js';
-import { LIMITS } from '../../broker/limits.js';
+import type { Acks } from '../../broker/partition/partition-host.js';
+import { LIMITS } from '../../broker/base/limits.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { checkInt } from '../../service/fields.js';
-import type { ProduceOutcome } from '../../service/produce-lanes.js';
+import { checkInt } from '../../service/call/fields.js';
+import type { ProduceOutcome } from '../../service/records/produce-lanes.js';
 import type { Service } from '../../service/service.js';
 import { toStatus } from '../../wire/status.js';
 import type { AdapterOptions } from '../adapt.js';

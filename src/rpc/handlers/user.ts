@@ -2,7 +2,7 @@
 
 import type { Grant as WireGrant, UserServiceServer } from '../../../gen/bellwether/v1/user_service.js';
 import { type Grant, tokenId } from '../../cluster/users.js';
-import { invalid } from '../../service/fields.js';
+import { invalid } from '../../service/call/fields.js';
 import type { Service } from '../../service/service.js';
 import { rightOf, WIRE_RIGHTS } from '../../wire/rights.js';
 import { type AdapterOptions, adaptUnary, type ServiceHandlers } from '../adapt.js';

@@ -6,8 +6,8 @@ import {
   type AppendEntriesResponse,
   RaftServiceService,
 } from '../../../gen/bellwether/raft/v1/raft_service.js';
-import { LIMITS } from '../../broker/limits.js';
-import { addressProblem, socketAddress } from '../../config.js';
+import { LIMITS } from '../../broker/base/limits.js';
+import { addressProblem, socketAddress } from '../../base/config.js';
 import type { Tls } from '../../security/tls.js';
 import { DirectStream } from '../direct/direct-stream.js';
 import { APPEND_OPENING, CLIENT_PREFACE, headers, SERVER_OPENING } from '../direct/frames.js';

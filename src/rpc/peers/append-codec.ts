@@ -11,7 +11,7 @@ import {
   type Entry,
   type GroupAppend,
 } from '../../../gen/bellwether/raft/v1/raft_service.js';
-import { invariant } from '../../invariant.js';
+import { invariant } from '../../base/invariant.js';
 import { ProtoReader } from '../../wire/proto-reader.js';
 import { numberFieldSize, varintSize, writeNumberField, writeVarint } from '../../wire/protobuf.js';
 

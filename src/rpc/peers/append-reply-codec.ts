@@ -9,7 +9,7 @@ import {
   AppendEntriesResponse,
   type GroupAppendReply,
 } from '../../../gen/bellwether/raft/v1/raft_service.js';
-import { invariant } from '../../invariant.js';
+import { invariant } from '../../base/invariant.js';
 import { ProtoReader } from '../../wire/proto-reader.js';
 import { asBuffer, numberFieldSize, varintSize, writeNumberField, writeVarint } from '../../wire/protobuf.js';
 

@@ -1,9 +1,9 @@
 /** Raft messages to and from their wire form. Payloads are views of the message they came in. */
 
 import type * as wire from '../../../gen/bellwether/raft/v1/raft_service.js';
-import type { InGroup, LeaderAnnouncement, PeerIdentity } from '../../broker/peer-port.js';
+import type { InGroup, LeaderAnnouncement, PeerIdentity } from '../../broker/base/peer-port.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { FEATURE_LEVEL_FIRST, VERSION_FIRST } from '../../feature-level.js';
+import { FEATURE_LEVEL_FIRST, VERSION_FIRST } from '../../base/feature-level.js';
 import type { Append, AppendReply, TimeoutNow, VoteReply, VoteRequest } from '../../raft/messages.js';
 import { type BrokerId, type Entry, ENTRY_KIND, type EntryKind } from '../../raft/types.js';
 import {

@@ -4,8 +4,8 @@
  */
 
 import type * as wire from '../../../gen/bellwether/raft/v1/raft_service.js';
-import type { InGroup } from '../../broker/peer-port.js';
-import { LIMITS } from '../../broker/limits.js';
+import type { InGroup } from '../../broker/base/peer-port.js';
+import { LIMITS } from '../../broker/base/limits.js';
 import type { Membership } from '../../raft/membership.js';
 import type {
   Append,
@@ -17,7 +17,7 @@ import type {
 } from '../../raft/messages.js';
 import { type BrokerId } from '../../raft/types.js';
 import { appendFromWire, appendReplyFromWire, appendReplyToWire, appendToWire } from './convert-raft.js';
-import { checkCount, checkName, invalid } from '../../service/fields.js';
+import { checkCount, checkName, invalid } from '../../service/call/fields.js';
 import { groupField, indexField, termField } from '../fields.js';
 
 type WireReplication = Pick<wire.AppendEntriesRequest, 'appends' | 'snapshots'>;

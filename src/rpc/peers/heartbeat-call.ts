@@ -6,7 +6,7 @@ import {
   type HeartbeatResponse,
   RaftServiceClient,
 } from '../../../gen/bellwether/raft/v1/raft_service.js';
-import { LIMITS } from '../../broker/limits.js';
+import { LIMITS } from '../../broker/base/limits.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import { dialWith, type Tls } from '../../security/tls.js';
 import { peerChannelOptions } from '../../wire/channel-options.js';

@@ -8,8 +8,8 @@ import type {
   RaftServiceClient,
   Sender,
 } from '../../../gen/bellwether/raft/v1/raft_service.js';
-import { LIMITS } from '../../broker/limits.js';
-import type { InGroup, LeaderAnnouncement, PeerEvents } from '../../broker/peer-port.js';
+import { LIMITS } from '../../broker/base/limits.js';
+import type { InGroup, LeaderAnnouncement, PeerEvents } from '../../broker/base/peer-port.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Replication } from '../../raft/messages.js';
 import type { BrokerId } from '../../raft/types.js';

@@ -11,8 +11,8 @@ import {
   RaftServiceService,
   type Sender,
 } from '../../../gen/bellwether/raft/v1/raft_service.js';
-import type { InGroup, PeerEvents } from '../../broker/peer-port.js';
-import { LIMITS } from '../../broker/limits.js';
+import type { InGroup, PeerEvents } from '../../broker/base/peer-port.js';
+import { LIMITS } from '../../broker/base/limits.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { ReplicationReply } from '../../raft/messages.js';
 import { asGroupId, asTerm, type BrokerId } from '../../raft/types.js';

@@ -9,9 +9,9 @@
  * neither a stale address in the metadata nor a stale one in the flags locks a broker out.
  */
 
-import { LIMITS } from '../../broker/limits.js';
+import { LIMITS } from '../../broker/base/limits.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
-import { invariant } from '../../invariant.js';
+import { invariant } from '../../base/invariant.js';
 import type { Tls } from '../../security/tls.js';
 import { fromServiceError } from '../../wire/status.js';
 import { probe } from '../../wire/tcp-probe.js';

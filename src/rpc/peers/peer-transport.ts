@@ -8,7 +8,7 @@ import type {
   ReadOffsetsResponse,
   Sender,
 } from '../../../gen/bellwether/raft/v1/raft_service.js';
-import { LIMITS } from '../../broker/limits.js';
+import { LIMITS } from '../../broker/base/limits.js';
 import type {
   InGroup,
   LeaderAnnouncement,
@@ -18,9 +18,9 @@ import type {
   SubmitRequest,
   SubmitResult,
   TransferRequest,
-} from '../../broker/peer-port.js';
+} from '../../broker/base/peer-port.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { invariant } from '../../invariant.js';
+import { invariant } from '../../base/invariant.js';
 import type { ConsumerGroupOffset } from '../../log/consumer-group-offset.js';
 import type {
   Replication,

@@ -1,6 +1,6 @@
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts, HOST } from '../../../dist/src/cli/free-ports.js';
+import { freePorts, HOST } from '../../../dist/src/cli/launch/free-ports.js';
 import { installJava } from './java.mjs';
 import { each, start, until } from './programs.mjs';
 

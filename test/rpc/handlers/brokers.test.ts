@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { BrokerStatus, MemberRole } from '../../../gen/bellwether/v1/admin_service.js';
-import { FEATURE_LEVEL } from '../../../src/feature-level.js';
-import { packageVersion } from '../../../src/version.js';
+import { FEATURE_LEVEL } from '../../../src/base/feature-level.js';
+import { packageVersion } from '../../../src/base/version.js';
 import { BAD_TOPICS, batchOf, BROKERS, failure, refusedField, Wire } from './wire.js';
 
 let wire: Wire;

@@ -5,7 +5,7 @@ import {
   FetchFormat,
   OffsetPosition,
 } from '../../../gen/bellwether/v1/log_service.js';
-import { LIMITS } from '../../../src/broker/limits.js';
+import { LIMITS } from '../../../src/broker/base/limits.js';
 import type { BellwetherError } from '../../../src/errors/bellwether-error.js';
 import { encodeRecordBatch } from '../../../src/records/batch-encode.js';
 import { readBatchHeader } from '../../../src/records/batch-header.js';

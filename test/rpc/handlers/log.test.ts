@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Acks, FetchFormat, OffsetPosition } from '../../../gen/bellwether/v1/log_service.js';
-import { LIMITS } from '../../../src/broker/limits.js';
+import { LIMITS } from '../../../src/broker/base/limits.js';
 import { BATCH_CRC_START, BATCH_FIELD, readBatchHeader, viewOf } from '../../../src/records/batch-header.js';
-import { crc32c } from '../../../src/crc32c.js';
+import { crc32c } from '../../../src/base/crc32c.js';
 import { BAD_TOPICS, batchOf, BROKERS, failure, refusedField, text, Wire } from './wire.js';
-import { BATCH_BYTES_MAX, LISTED_RECORDS_MAX, FETCH_RECORDS_MAX } from '../../../src/limits.js';
+import { BATCH_BYTES_MAX, LISTED_RECORDS_MAX, FETCH_RECORDS_MAX } from '../../../src/base/limits.js';
 
 let wire: Wire;
 let topics = 0;

@@ -15,9 +15,9 @@ import {
   type SubmitResponse,
 } from '../../../gen/bellwether/raft/v1/raft_service.js';
 import { connect } from '../../../src/client/index.js';
-import { CLUSTER_GROUP } from '../../../src/broker/cluster-host.js';
+import { CLUSTER_GROUP } from '../../../src/broker/metadata/cluster-host.js';
 import { encodeCommand } from '../../../src/cluster/commands.js';
-import { FEATURE_LEVEL } from '../../../src/feature-level.js';
+import { FEATURE_LEVEL } from '../../../src/base/feature-level.js';
 import type { BellwetherError } from '../../../src/errors/bellwether-error.js';
 import { type AppendCall, dialAppends } from '../../../src/rpc/peers/append-call.js';
 import { PeerStream } from '../../../src/rpc/peers/peer-stream.js';

@@ -5,7 +5,7 @@ import {
   ProduceStreamRequest,
   type ProduceStreamResponse,
 } from '../../../gen/bellwether/v1/log_service.js';
-import { LIMITS } from '../../../src/broker/limits.js';
+import { LIMITS } from '../../../src/broker/base/limits.js';
 import type { BellwetherError } from '../../../src/errors/bellwether-error.js';
 import { fromServiceError, fromStatus } from '../../../src/wire/status.js';
 import { batchOf, BROKERS, text, Wire } from './wire.js';

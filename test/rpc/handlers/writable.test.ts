@@ -10,8 +10,8 @@ import { type HealthCheckResponse, HealthClient } from '../../../gen/grpc/health
 import { EXIT_CODE } from '../../../src/cli/main.js';
 import { connect } from '../../../src/client/connect.js';
 import { bindBroker, type BoundBroker, type RunningBroker } from '../../../src/server/start-broker.js';
-import { FEATURE_LEVEL } from '../../../src/feature-level.js';
-import { packageVersion } from '../../../src/version.js';
+import { FEATURE_LEVEL } from '../../../src/base/feature-level.js';
+import { packageVersion } from '../../../src/base/version.js';
 import { run } from '../../cli/run.js';
 import { BROKERS, Endpoint } from './wire.js';
 

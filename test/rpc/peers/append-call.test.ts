@@ -11,8 +11,8 @@ import {
   AppendEntriesResponse,
   RaftServiceService,
 } from '../../../gen/bellwether/raft/v1/raft_service.js';
-import { LIMITS } from '../../../src/broker/limits.js';
-import { socketAddress } from '../../../src/config.js';
+import { LIMITS } from '../../../src/broker/base/limits.js';
+import { socketAddress } from '../../../src/base/config.js';
 import { APPEND_OPENING, SERVER_OPENING } from '../../../src/rpc/direct/frames.js';
 import { createGrpcServer } from '../../../src/rpc/grpc-server.js';
 import { acceptAppends, dialAppends } from '../../../src/rpc/peers/append-call.js';

@@ -4,8 +4,8 @@ import {
   AppendEntriesResponse,
   type GroupSnapshot,
 } from '../../../gen/bellwether/raft/v1/raft_service.js';
-import type { InGroup } from '../../../src/broker/peer-port.js';
-import { LIMITS } from '../../../src/broker/limits.js';
+import type { InGroup } from '../../../src/broker/base/peer-port.js';
+import { LIMITS } from '../../../src/broker/base/limits.js';
 import { BellwetherError } from '../../../src/errors/bellwether-error.js';
 import type { Replication, ReplicationReply, SnapshotReply } from '../../../src/raft/messages.js';
 import { asGroupId, asLogIndex, asTerm } from '../../../src/raft/types.js';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RaftServiceClient } from '../../../gen/bellwether/raft/v1/raft_service.js';
-import type { PeerEvents } from '../../../src/broker/peer-port.js';
+import type { PeerEvents } from '../../../src/broker/base/peer-port.js';
 import { APPEND_OPENING } from '../../../src/rpc/direct/frames.js';
 import { dialAppends } from '../../../src/rpc/peers/append-call.js';
 import { createGrpcServer, type GrpcServer } from '../../../src/rpc/grpc-server.js';

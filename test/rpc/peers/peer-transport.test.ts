@@ -1,7 +1,7 @@
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { RaftServiceService, type RaftServiceServer } from '../../../gen/bellwether/raft/v1/raft_service.js';
-import type { InGroup, PeerEvents, PeerIdentity } from '../../../src/broker/peer-port.js';
+import type { InGroup, PeerEvents, PeerIdentity } from '../../../src/broker/base/peer-port.js';
 import { BellwetherError } from '../../../src/errors/bellwether-error.js';
 import type { VoteReply } from '../../../src/raft/messages.js';
 import { asGroupId } from '../../../src/raft/types.js';

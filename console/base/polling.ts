@@ -1,0 +1,137 @@
+/** Answers that stay fresh while somebody looks at them. */
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { ApiError } from '../api/call.js';
+
+/** From one answer to the next question. */
+const REFRESH_MS = 5_000;
+
+/** A question rests for so many times as long as its answer took: what is hard to tell is asked seldom. */
+const REST = 10;
+const REST_MS_MAX = 60_000;
+
+/** The pause after a failure: the broker may soon be back. */
+const RETRY_MS = 1_000;
+
+export interface Answer<T> {
+  /** The last that was given; stays when a later question fails. */
+  readonly data: T | undefined;
+  /** Why the last question failed. */
+  readonly error: ApiError | undefined;
+  /** Asks now, such as after a change. */
+  readonly refresh: () => void;
+}
+
+/**
+ * Asks, and again every `everyMs` while the page is visible; begins anew when `key` changes. `first` is an answer that is
+ * there already.
+ */
+export function usePolled<T>(
+  load: () => Promise<T>,
+  key: string,
+  everyMs = REFRESH_MS,
+  first?: T,
+): Answer<T> {
+  const [answer, setAnswer] = useState<Omit<Answer<T>, 'refresh'> & { readonly key: string }>({
+    data: first,
+    error: undefined,
+    key,
+  });
+  const latest = useRef(load);
+  latest.current = load;
+  const refresh = useRef<() => void>(() => undefined);
+  // Not after the first picture, but before it: the answer may be in it.
+  useLayoutEffect(() => {
+    const polling = poll(
+      () => latest.current(),
+      everyMs,
+      answer.data !== undefined && answer.key === key,
+      (part) => {
+        setAnswer((before) => ({ data: before.key === key ? before.data : undefined, ...part, key }));
+      },
+    );
+    refresh.current = polling.now;
+    return polling.stop;
+  }, [key, everyMs]);
+  const { data, error } = answer.key === key ? answer : { data: undefined, error: undefined };
+  return {
+    data,
+    error,
+    refresh: () => {
+      refresh.current();
+    },
+  };
+}
+
+type Told<T> = { readonly data: T; readonly error: undefined } | { readonly error: ApiError };
+
+function poll<T>(
+  load: () => Promise<T>,
+  everyMs: number,
+  isAnswered: boolean,
+  tell: (answer: Told<T>) => void,
+) {
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  let round = 0;
+  const now = async (): Promise<void> => {
+    clearTimeout(timer);
+    const mine = ++round;
+    const askedMs = performance.now();
+    const answer = await load().then(
+      (data): Told<T> => ({ data, error: undefined }),
+      (error: unknown): Told<T> => ({ error: asApiError(error) }),
+    );
+    if (mine !== round) return;
+    tell(answer);
+    const restMs = Math.min(REST_MS_MAX, (performance.now() - askedMs) * REST);
+    const pauseMs = answer.error === undefined ? Math.max(everyMs, restMs) : Math.min(RETRY_MS, everyMs);
+    if (!document.hidden) timer = setTimeout(() => void now(), pauseMs);
+  };
+  const looked = (): void => {
+    if (document.hidden) clearTimeout(timer);
+    else void now();
+  };
+  document.addEventListener('visibilitychange', looked);
+  if (isAnswered) timer = setTimeout(() => void now(), everyMs);
+  else void now();
+  const stop = (): void => {
+    round++;
+    clearTimeout(timer);
+    document.removeEventListener('visibilitychange', looked);
+  };
+  return { now: () => void now(), stop };
+}
+
+export interface Action<A extends readonly unknown[], T> {
+  readonly run: (...args: A) => Promise<void>;
+  readonly busy: boolean;
+  readonly error: ApiError | undefined;
+  readonly result: T | undefined;
+  /** Forgets result and error. */
+  readonly reset: () => void;
+}
+
+/** Something that the user asks for once: whether it runs, and how it ended. */
+export function useAction<A extends readonly unknown[], T>(work: (...args: A) => Promise<T>): Action<A, T> {
+  const idle = { busy: false, error: undefined, result: undefined };
+  const [state, setState] = useState<Pick<Action<A, T>, 'busy' | 'error' | 'result'>>(idle);
+  const run = async (...args: A): Promise<void> => {
+    setState({ ...idle, busy: true });
+    try {
+      setState({ ...idle, result: await work(...args) });
+    } catch (error) {
+      setState({ ...idle, error: asApiError(error) });
+    }
+  };
+  return {
+    run,
+    ...state,
+    reset: () => {
+      setState(idle);
+    },
+  };
+}
+
+function asApiError(error: unknown): ApiError {
+  if (error instanceof ApiError) return error;
+  return new ApiError('INTERNAL', error instanceof Error ? error.message : String(error), 'UNKNOWN');
+}

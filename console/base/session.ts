@@ -1,0 +1,16 @@
+/** Who looks at the console, and what that one may do. */
+import { createContext } from 'preact';
+import { useContext } from 'preact/hooks';
+import type { Session } from '../api/call.js';
+
+export const SessionContext = createContext<Session>({
+  user: null,
+  mayManage: false,
+  broker: '',
+  version: '',
+  needsToken: false,
+});
+
+export function useSession(): Session {
+  return useContext(SessionContext);
+}

@@ -1,0 +1,40 @@
+/** Counts the callers who were refused, and logs who was refused what: once a second at most, however often they call. */
+
+import type { BellwetherError } from '../../errors/bellwether-error.js';
+import type { BrokerMetrics } from '../../metrics/broker-metrics.js';
+import type { BrokerParts } from '../base/broker-options.js';
+import type { Clock } from '../base/clock.js';
+
+const PAUSE_MS = 1_000;
+
+export interface RefusalContext {
+  readonly clock: Clock;
+  readonly log: BrokerParts['log'];
+  readonly metrics: Pick<BrokerMetrics, 'denials' | 'loginFailures'>;
+}
+
+export class RefusalLog {
+  readonly #context: RefusalContext;
+  #toldMs = -Infinity;
+  #untold = 0;
+
+  constructor(context: RefusalContext) {
+    this.#context = context;
+  }
+
+  /** @param address - Where the caller is. */
+  note({ reason, message, metadata }: BellwetherError, address: string): void {
+    const { clock, log, metrics } = this.#context;
+    const { right } = metadata;
+    if (right === undefined) metrics.loginFailures.add();
+    else metrics.denials.of({ right }).add();
+    const nowMs = clock.monotonicMs();
+    if (nowMs < this.#toldMs + PAUSE_MS) {
+      this.#untold += 1;
+      return;
+    }
+    log(`refused a caller: ${message}`, { reason, ...metadata, address, others: this.#untold }, 'info');
+    this.#toldMs = nowMs;
+    this.#untold = 0;
+  }
+}

@@ -1,0 +1,40 @@
+/** What commands that move leadership share: their flags, and how they print what came of it. */
+import type { Command } from 'commander';
+import type { LeadershipTimeline } from '../../client/index.js';
+import { integer } from '../base/arguments.js';
+import type { Context } from '../base/client-command.js';
+import { tenths, timelineDocument } from '../reports/leadership-report.js';
+import { BLOCK_MS_MAX, INT32_MAX } from '../../base/limits.js';
+
+/** The shared flags, as commander gives them. */
+export interface MoveFlags {
+  readonly expectedTerm?: number;
+  readonly maxBlockMs?: number;
+}
+
+export function withMoveFlags(command: Command): Command {
+  return command
+    .option('--expected-term <n>', 'do nothing unless this is the current term', integer(0, INT32_MAX))
+    .option(
+      '--max-block-ms <ms>',
+      `longest time for which a live leader refuses writes: 1 to ${BLOCK_MS_MAX} (default 1000)`,
+      integer(1, BLOCK_MS_MAX),
+    );
+}
+
+/** Prints the answer, and where the time went; `prose` is what a terminal shows instead. */
+export function printMove(
+  { print }: Context,
+  answer: Readonly<Record<string, string | number>>,
+  timeline: LeadershipTimeline | undefined,
+  prose?: string,
+): Promise<void> {
+  const { detectMs, electMs, commitMs, blockedMs } = timeline ?? {};
+  const head = [...Object.keys(answer), 'detect_ms', 'elect_ms', 'commit_ms', 'blocked_ms'];
+  const row = [...Object.values(answer), ...[detectMs, electMs, commitMs, blockedMs].map(tenths)];
+  return print({
+    document: { ...answer, timeline: timelineDocument(timeline) },
+    sections: [{ name: 'move', head, rows: [row] }],
+    prose,
+  });
+}

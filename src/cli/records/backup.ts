@@ -1,0 +1,268 @@
+/**
+ * A cluster as lines of JSON: topics with their settings and records, what consumer groups have committed, users and what
+ * they may do. Tokens are left out: they would be worth nothing in another cluster, and something to a thief.
+ */
+
+import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
+import type {
+  BellwetherClient,
+  Grant,
+  PartitionRef,
+  ProducerRecord,
+  ReadableRecord,
+  TopicConfig,
+} from '../../client/index.js';
+import { BellwetherError } from '../../errors/bellwether-error.js';
+import { jsonBytes } from '../base/output.js';
+
+/** Another number is another form. */
+const VERSION = 1;
+/** Records that are read, and sent, at a time. */
+const RECORDS_AT_ONCE = 1_000;
+/** Topics of a cluster's own begin so. */
+const INTERNAL = '__';
+
+type JsonBytes = ReturnType<typeof jsonBytes>;
+
+interface Begin {
+  readonly kind: 'bellwether-export';
+  readonly version: number;
+}
+interface TopicLine {
+  readonly kind: 'topic';
+  readonly topic: string;
+  readonly partitions: number;
+  readonly replication_factor: number;
+  readonly config: TopicConfig;
+}
+interface UserLine {
+  readonly kind: 'user';
+  readonly user: string;
+  readonly grants: readonly Grant[];
+  readonly bytes_per_second: number;
+}
+/** Comes before the records: what was committed is among them. */
+interface OffsetLine extends PartitionRef {
+  readonly kind: 'offset';
+  readonly group: string;
+  readonly offset: number;
+}
+interface RecordLine extends PartitionRef {
+  readonly kind: 'record';
+  readonly offset: number;
+  readonly timestamp_ms: number;
+  readonly key: JsonBytes;
+  readonly value: JsonBytes;
+  readonly headers?: readonly (readonly [string, JsonBytes])[];
+}
+/** Its absence shows that the rest is missing. */
+interface End {
+  readonly kind: 'end';
+  readonly records: number;
+}
+type Line = Begin | TopicLine | UserLine | OffsetLine | RecordLine | End;
+
+export interface Counts {
+  topics: number;
+  records: number;
+  offsets: number;
+  users: number;
+}
+
+export const noCounts = (): Counts => ({ topics: 0, records: 0, offsets: 0, users: 0 });
+
+/** @param names - Topics; all of them, and the users, where there are none. */
+export async function exportCluster(
+  client: BellwetherClient,
+  names: readonly string[],
+  write: (text: string) => Promise<void>,
+  counts: Counts,
+): Promise<void> {
+  const line = (content: Line): string => `${JSON.stringify(content)}\n`;
+  await write(line({ kind: 'bellwether-export', version: VERSION }));
+  const summaries = (await client.admin.listTopics()).filter(({ topic }) => !topic.startsWith(INTERNAL));
+  const missing = names.find((name) => !summaries.some(({ topic }) => topic === name));
+  if (missing !== undefined) {
+    throw new BellwetherError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${missing}`);
+  }
+  const partitions: PartitionRef[] = [];
+  for (const { topic, partitionCount, replicationFactor } of summaries) {
+    if (names.length > 0 && !names.includes(topic)) continue;
+    const { config } = await client.admin.describeTopic(topic);
+    const set = config.filter(({ source }) => source === 'TOPIC').map(({ name, value }) => [name, value]);
+    const sizes = { partitions: partitionCount, replication_factor: replicationFactor };
+    await write(line({ kind: 'topic', topic, ...sizes, config: Object.fromEntries(set) as TopicConfig }));
+    for (let partition = 0; partition < partitionCount; partition++) partitions.push({ topic, partition });
+    counts.topics += 1;
+  }
+  if (names.length === 0) {
+    for (const { user, grants, bytesPerSecond } of (await client.admin.listUsers()).users) {
+      await write(line({ kind: 'user', user, grants, bytes_per_second: bytesPerSecond }));
+      counts.users += 1;
+    }
+  }
+  const topics = new Set(partitions.map(({ topic }) => topic));
+  for (const { group } of await client.admin.listGroups()) {
+    for (const { topic, partition, offset } of (await client.admin.describeGroup(group)).offsets) {
+      if (!topics.has(topic)) continue;
+      await write(line({ kind: 'offset', group, topic, partition, offset }));
+      counts.offsets += 1;
+    }
+  }
+  for (const partition of partitions) {
+    const consumer = client.consumer({ partitions: [{ ...partition, from: 'earliest' }], untilEnd: true });
+    for await (const batch of consumer.batches()) {
+      const records = batch.records();
+      await write(records.map((record) => line(recordLine(partition, record))).join(''));
+      counts.records += records.length;
+    }
+  }
+  await write(line({ kind: 'end', records: counts.records }));
+}
+
+function recordLine({ topic, partition }: PartitionRef, record: ReadableRecord): RecordLine {
+  const headers = record.headers.map(({ key, value }) => [key, jsonBytes(value)] as const);
+  return {
+    ...{ kind: 'record', topic, partition, offset: record.offset, timestamp_ms: record.timestampMs },
+    ...{ key: jsonBytes(record.key), value: jsonBytes(record.value) },
+    ...(headers.length > 0 && { headers }),
+  };
+}
+
+/**
+ * Makes what an export has. Its topics must not be there yet, and their records get offsets from 0 on: what groups have
+ * committed moves with the records.
+ *
+ * @throws BellwetherError INVALID_REQUEST for lines that are no export, or not all of one; or as the cluster refuses.
+ */
+export async function importCluster(
+  client: BellwetherClient,
+  input: AsyncIterable<Uint8Array>,
+  counts: Counts,
+): Promise<void> {
+  const importing = new Importing(client, counts);
+  let number = 0;
+  let last: Line | undefined;
+  const lines = createInterface({ input: Readable.from(input), crlfDelay: Infinity });
+  // The loop throws it; behind its end nobody is interested.
+  lines.on('error', () => undefined);
+  for await (const text of lines) {
+    number += 1;
+    last = parsed(text, number);
+    await importing.take(last);
+  }
+  if (last?.kind !== 'end' || last.records !== counts.records) {
+    throw invalid(`the export is cut off behind line ${number}`);
+  }
+  await importing.end();
+}
+
+function parsed(text: string, number: number): Line {
+  let line: Partial<Line> | null;
+  try {
+    line = JSON.parse(text) as Partial<Line> | null;
+  } catch {
+    const isGzip = number === 1 && text.charCodeAt(0) === 0x1f;
+    throw invalid(
+      isGzip ? 'the export is compressed: unpack it, as `gunzip` does' : `line ${number} is no JSON`,
+    );
+  }
+  const isBegin = line?.kind === 'bellwether-export';
+  if (number === 1 && !isBegin) throw invalid('the first line is not that of an export');
+  if (isBegin && (line as Begin).version !== VERSION) {
+    throw invalid(`the export has form ${(line as Begin).version}, and this release reads ${VERSION}`);
+  }
+  return line as Line;
+}
+
+class Importing {
+  readonly #client: BellwetherClient;
+  readonly #counts: Counts;
+  readonly #producer: ReturnType<BellwetherClient['producer']>;
+  /** By topic and partition: what is to be committed, and how many records came before it. */
+  readonly #partitions = new Map<
+    string,
+    { count: number; readonly offsets: (OffsetLine & { to?: number })[] }
+  >();
+  #topic = '';
+  #records: (ProducerRecord & { readonly partition: number })[] = [];
+
+  constructor(client: BellwetherClient, counts: Counts) {
+    this.#client = client;
+    this.#counts = counts;
+    this.#producer = client.producer();
+  }
+
+  async take(line: Line): Promise<void> {
+    const { admin } = this.#client;
+    switch (line.kind) {
+      case 'user':
+        await admin.addUser(line.user, { bytesPerSecond: line.bytes_per_second });
+        if (line.grants.length > 0) await admin.grant(line.user, line.grants);
+        this.#counts.users += 1;
+        return;
+      case 'topic': {
+        const { topic, partitions, replication_factor: wanted, config } = line;
+        const { brokers } = await this.#client.metadata([]);
+        const replicationFactor = Math.min(wanted, brokers.length);
+        await admin.createTopic(topic, { partitions, replicationFactor, config });
+        this.#counts.topics += 1;
+        return;
+      }
+      case 'offset':
+        this.#at(line).offsets.push(line);
+        return;
+      case 'record':
+        await this.#record(line);
+        return;
+      default:
+    }
+  }
+
+  async #record(line: RecordLine): Promise<void> {
+    const { topic, partition, offset } = line;
+    const at = this.#at(line);
+    for (const each of at.offsets) if (each.to === undefined && each.offset <= offset) each.to = at.count;
+    at.count += 1;
+    if (topic !== this.#topic || this.#records.length >= RECORDS_AT_ONCE) await this.#send();
+    this.#topic = topic;
+    const headers = line.headers?.map(([key, value]) => ({ key, value: bytesOf(value) }));
+    const { key, value, timestamp_ms: timestampMs } = line;
+    this.#records.push({ partition, key: bytesOf(key), value: bytesOf(value), headers, timestampMs });
+    this.#counts.records += 1;
+  }
+
+  #at({ topic, partition }: PartitionRef) {
+    const name = `${topic}/${partition}`;
+    const at = this.#partitions.get(name) ?? { count: 0, offsets: [] };
+    this.#partitions.set(name, at);
+    return at;
+  }
+
+  async #send(): Promise<void> {
+    const records = this.#records;
+    this.#records = [];
+    if (records.length > 0) await this.#producer.sendAll(this.#topic, records);
+  }
+
+  /** Sends the rest, and commits what groups had committed. */
+  async end(): Promise<void> {
+    await this.#send();
+    await this.#producer.close();
+    for (const { count, offsets } of this.#partitions.values()) {
+      for (const { group, topic, partition, to = count } of offsets) {
+        await this.#client.commitOffsets(group, [{ topic, partition, offset: to }]);
+        this.#counts.offsets += 1;
+      }
+    }
+  }
+}
+
+function bytesOf(value: JsonBytes): Uint8Array | string | null {
+  return value === null || typeof value === 'string' ? value : Buffer.from(value.base64, 'base64');
+}
+
+function invalid(message: string): BellwetherError {
+  return new BellwetherError('INVALID_REQUEST', message, { metadata: { field: 'export' } });
+}

@@ -1,0 +1,136 @@
+/** SDK calls that administer topics and describe the cluster; those about brokers are in broker-admin.ts. */
+import { AdminServiceService } from '../../../gen/bellwether/v1/admin_service.js';
+import { BellwetherError } from '../../errors/bellwether-error.js';
+import { INT32_MAX } from '../../base/limits.js';
+import { createBrokerAdmin, createReplicaAdmin } from './broker-admin.js';
+import { checkCallOptions } from '../base/call-options.js';
+import { checkRef, checkText } from '../base/checked-argument.js';
+import { checkedOption } from '../base/checked-option.js';
+import { toTransfer } from '../base/convert-leadership.js';
+import { toDescription, toTopic } from '../base/convert.js';
+import { describeGroup, describeLogs, listGroups } from './every-broker.js';
+import { createHealthAdmin } from './health.js';
+import { initProducer } from '../calls/init-producer.js';
+import type { TransferResult } from '../types/leadership-types.js';
+import { deleteGroup } from '../calls/offsets.js';
+import { checkMove, FAILOVER_EXPECTED_MS, MAX_BLOCK_DEFAULT_MS } from '../calls/partition.js';
+import type { Session } from '../routing/session.js';
+import { alterTopicConfig, describeTopic, toWireConfig } from './topic-config.js';
+import type { Admin, CallOptions, PartitionRef, TopicSummary, TransferOptions } from '../types/types.js';
+import { createUserAdmin } from './user-admin.js';
+
+/** Topics asked for in one call of ListTopics. */
+const PAGE_SIZE = 10_000;
+
+/** Pages read at most: a million topics. */
+const PAGES_MAX = 100;
+
+/** The admin calls of one client. Creating and deleting are not sent again when in doubt. */
+export function createAdmin(session: Session): Admin {
+  return {
+    async createTopic(topic, options) {
+      checkText('topic', topic);
+      const { partitions = 0, replicationFactor = 0, config = {} } = options ?? {}; // 0 is "the broker's default".
+      const wireConfig = toWireConfig('config', config);
+      checkedOption('partitions', partitions, 0, INT32_MAX);
+      checkedOption('replicationFactor', replicationFactor, 0, INT32_MAX);
+      const response = await session.call({
+        method: AdminServiceService.createTopic,
+        request: () => ({ topic, partitions, replicationFactor, config: wireConfig }),
+        effect: 'write',
+        route: session.anyBroker(),
+        options,
+        optionNames: { partitions: true, replicationFactor: true, config: true },
+      });
+      return toTopic(response.topic);
+    },
+    async deleteTopic(topic, options) {
+      checkText('topic', topic);
+      await session.call({
+        method: AdminServiceService.deleteTopic,
+        request: () => ({ topic }),
+        effect: 'write',
+        route: session.anyBroker(),
+        options,
+      });
+    },
+    listTopics: (options) => listTopics(session, options),
+    describeGroup: (group, options) => describeGroup(session, group, options),
+    listGroups: (options) => listGroups(session, options),
+    describeLogs: (topic, options) => describeLogs(session, topic, options),
+    describeTopic: (topic, options) => describeTopic(session, topic, options),
+    alterTopicConfig: (topic, change, options) => alterTopicConfig(session, topic, change, options),
+    async describeCluster(options) {
+      const response = await session.call({
+        method: AdminServiceService.describeCluster,
+        request: () => ({}),
+        effect: 'read',
+        route: session.anyBroker(),
+        options,
+      });
+      session.directory.learn(response.brokers);
+      return toDescription(response);
+    },
+    ...createHealthAdmin(session),
+    initProducer: (options) => initProducer(session, options),
+    deleteGroup: (group, options) => deleteGroup(session, group, options),
+    transferLeadership: (ref, options) => transferLeadership(session, ref, options),
+    ...createBrokerAdmin(session),
+    ...createReplicaAdmin(session),
+    ...createUserAdmin(session),
+  };
+}
+
+/** Reads all pages, each within what is left of the time. */
+export async function listTopics(
+  session: Session,
+  options: CallOptions | undefined,
+): Promise<TopicSummary[]> {
+  checkCallOptions('ListTopics', options);
+  const deadlineMs = performance.now() + session.timeoutMs(options);
+  const topics: TopicSummary[] = [];
+  let pageToken = '';
+  for (let page = 0; page < PAGES_MAX; page += 1) {
+    const response = await session.call({
+      method: AdminServiceService.listTopics,
+      request: () => ({ pageSize: PAGE_SIZE, pageToken }),
+      effect: 'read',
+      route: session.anyBroker(),
+      options: { timeoutMs: Math.max(1, Math.floor(deadlineMs - performance.now())) },
+    });
+    for (const { topic, partitionCount, replicationFactor } of response.topics) {
+      topics.push({ topic, partitionCount, replicationFactor });
+    }
+    pageToken = response.nextPageToken;
+    if (pageToken === '') return topics;
+  }
+  throw new BellwetherError('INTERNAL', `the list of topics did not end after ${PAGES_MAX} pages`);
+}
+
+/**
+ * Hands leadership over, to `options.target` or the best follower. Sent again in doubt only when that cannot move
+ * it twice: with a target, or with the term that is expected.
+ */
+async function transferLeadership(
+  session: Session,
+  ref: PartitionRef,
+  options: TransferOptions | undefined,
+): Promise<TransferResult> {
+  checkRef(ref);
+  const { target, expectedTerm, maxBlockMs } = options ?? {};
+  checkMove({ target, expectedTerm, maxBlockMs });
+  const isIdempotent = target !== undefined || expectedTerm !== undefined;
+  const response = await session.call({
+    method: AdminServiceService.transferLeadership,
+    request: () => ({ topic: ref.topic, partition: ref.partition, target, expectedTerm, maxBlockMs }),
+    effect: isIdempotent ? 'idempotent_write' : 'write',
+    route: session.anyBroker(),
+    expectedMs: FAILOVER_EXPECTED_MS + (maxBlockMs ?? MAX_BLOCK_DEFAULT_MS),
+    options,
+    optionNames: { target: true, expectedTerm: true, maxBlockMs: true },
+  });
+  const address = session.directory.addressOf(response.leader);
+  if (address === undefined) session.cache.forget(ref);
+  else session.cache.adopt(ref, { address, term: response.term });
+  return toTransfer(response);
+}

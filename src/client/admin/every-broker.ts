@@ -1,0 +1,145 @@
+/** SDK calls whose answer is in parts, one at each broker: what it knows of the partitions that it leads. */
+import { AdminServiceService } from '../../../gen/bellwether/v1/admin_service.js';
+import {
+  type GroupSummary as WireSummary,
+  OffsetServiceService,
+} from '../../../gen/bellwether/v1/offset_service.js';
+import { BellwetherError } from '../../errors/bellwether-error.js';
+import { fromServiceError } from '../../wire/status.js';
+import type { UnaryMethod } from '../network/call.js';
+import { checkCallOptions } from '../base/call-options.js';
+import { checkText } from '../base/checked-argument.js';
+import { toBrokers } from '../base/convert.js';
+import { storedOffsets } from '../calls/offsets.js';
+import { LAST_ATTEMPT_MIN_MS, maySendAgain, pauseMs } from '../network/retry-policy.js';
+import type { Session } from '../routing/session.js';
+import type { CallOptions } from '../types/types-base.js';
+import type { LogSummary } from '../types/types-cluster.js';
+import type { GroupDescription, GroupSummary } from '../types/types-offsets.js';
+import { isInternal } from '../routing/metadata-cache.js';
+
+/** The groups of all partitions, by name. */
+export async function listGroups(
+  session: Session,
+  options: CallOptions | undefined,
+): Promise<GroupSummary[]> {
+  const groups = new Map<string, GroupSummary>();
+  const pages = await ofEveryBroker(session, options, 'listGroups', async (ask) => {
+    const found: WireSummary[] = [];
+    for (let pageToken = ''; ;) {
+      const page = await ask(OffsetServiceService.listGroups, { pageSize: 0, pageToken });
+      found.push(...page.groups);
+      if (page.nextPageToken === '') return found;
+      pageToken = page.nextPageToken;
+    }
+  });
+  for (const { group, state, memberCount, partitionCount, lag, committedAtMs } of pages.flat()) {
+    const known = groups.get(group);
+    groups.set(group, {
+      group,
+      // Only its coordinator says one, and a group that has never had members has none.
+      state: state || (known?.state ?? 'Empty'),
+      memberCount: (known?.memberCount ?? 0) + memberCount,
+      partitionCount: (known?.partitionCount ?? 0) + partitionCount,
+      lag: (known?.lag ?? 0) + lag,
+      committedAtMs: Math.max(known?.committedAtMs ?? 0, committedAtMs),
+    });
+  }
+  return [...groups.values()].sort((a, b) => (a.group < b.group ? -1 : 1));
+}
+
+/** Who the members of a group are, and what it has committed. @throws BellwetherError GROUP_NOT_FOUND */
+export async function describeGroup(
+  session: Session,
+  group: string,
+  options: CallOptions | undefined,
+): Promise<GroupDescription> {
+  checkText('group', group);
+  const answers = await ofEveryBroker(session, options, 'describeGroup', (ask) =>
+    ask(OffsetServiceService.describeGroup, { group }),
+  );
+  const coordinator = answers.find(({ state }) => state !== '');
+  const offsets = await storedOffsets(session, group, undefined, options);
+  if (coordinator === undefined && offsets.length === 0) throw groupNotFound(group);
+  const { state = 'Empty', members = [] } = coordinator ?? {};
+  return {
+    group,
+    state,
+    members: members.map(({ memberId, instanceId, clientId, host, partitions }) => {
+      return {
+        memberId,
+        instanceId: instanceId || undefined,
+        clientId: clientId || undefined,
+        host,
+        partitions,
+      };
+    }),
+    offsets: offsets.filter(({ topic }) => !isInternal(topic)),
+  };
+}
+
+export function groupNotFound(group: string): BellwetherError {
+  const message = `there is no consumer group ${group}: it has no members, and has committed nothing`;
+  return new BellwetherError('GROUP_NOT_FOUND', message, { metadata: { group } });
+}
+
+/** How much each partition of a topic holds; one without a leader is left out. */
+export async function describeLogs(
+  session: Session,
+  topic: string,
+  options: CallOptions | undefined,
+): Promise<LogSummary[]> {
+  checkText('topic', topic);
+  const answers = await ofEveryBroker(session, options, 'describeLogs', (ask) =>
+    ask(AdminServiceService.describeLogs, { topic }),
+  );
+  // A leader that does not know yet that it was replaced answers as well: the later term counts.
+  const logs = answers.flatMap((answer) => answer.logs).sort((a, b) => a.term - b.term);
+  const byPartition = new Map(logs.map((log) => [log.partition, log]));
+  return [...byPartition.values()]
+    .sort((a, b) => a.partition - b.partition)
+    .map(({ partition, bytes, logStartOffset, highWatermark }) => {
+      return { partition, bytes, logStartOffset, highWatermark };
+    });
+}
+
+type Ask = <Request, Response>(method: UnaryMethod<Request, Response>, request: Request) => Promise<Response>;
+
+/** Asks all brokers that are heard, at the same time; and all of them again when one fails meanwhile. */
+export async function ofEveryBroker<Answer>(
+  session: Session,
+  options: CallOptions | undefined,
+  name: string,
+  work: (ask: Ask) => Promise<Answer>,
+): Promise<Answer[]> {
+  checkCallOptions(name, options);
+  const deadlineMs = performance.now() + session.timeoutMs(options);
+  const lifetime = session.beginLifetime(undefined);
+  try {
+    for (let pauses = 0; ; pauses += 1) {
+      const leftMs = () => Math.max(1, Math.floor(deadlineMs - performance.now()));
+      try {
+        const { brokers } = await session.call({
+          method: AdminServiceService.describeCluster,
+          request: () => ({}),
+          effect: 'read',
+          route: session.anyBroker(),
+          options: { timeoutMs: leftMs() },
+        });
+        const heard = toBrokers(brokers).filter(({ alive }) => alive);
+        return await Promise.all(
+          heard.map(({ address }) =>
+            work((method, request) => session.ask(address, method, request, leftMs())),
+          ),
+        );
+      } catch (error) {
+        const waitMs = pauseMs(pauses, Math.random());
+        const isOver = leftMs() <= waitMs + LAST_ATTEMPT_MIN_MS;
+        if (isOver || !maySendAgain(fromServiceError(error), 'read')) throw error;
+        await lifetime.sleep(waitMs);
+      }
+    }
+  } finally {
+    lifetime.close();
+  }
+}

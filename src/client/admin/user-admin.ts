@@ -1,0 +1,90 @@
+/** SDK calls about users. What says how something shall be may be sent again when in doubt. */
+import { UserServiceService } from '../../../gen/bellwether/v1/user_service.js';
+import type { Grant as WireGrant } from '../../../gen/bellwether/v1/user_service.js';
+import type { UnaryMethod } from '../network/call.js';
+import { checkList, checkObject, checkText } from '../base/checked-argument.js';
+import { checkedChoice, checkedOption } from '../base/checked-option.js';
+import { ofEveryBroker } from './every-broker.js';
+import type { Effect } from '../network/retry-policy.js';
+import type { Session } from '../routing/session.js';
+import type { CallOptions } from '../types/types-base.js';
+import type { Grant, Right, UserAdmin } from '../types/types-users.js';
+import { RIGHT_NAMES, type RightName, rightOf, WIRE_RIGHTS } from '../../wire/rights.js';
+
+export function createUserAdmin(session: Session): UserAdmin {
+  const call = <Request, Response>(
+    method: UnaryMethod<Request, Response>,
+    request: Request,
+    effect: Effect,
+    options: CallOptions | undefined,
+  ): Promise<Response> =>
+    session.call({ method, request: () => request, effect, route: session.anyBroker(), options });
+  return {
+    async addUser(user, options) {
+      checkText('user', user);
+      const { bytesPerSecond } = options ?? {};
+      if (bytesPerSecond !== undefined) {
+        checkedOption('bytesPerSecond', bytesPerSecond, 0, Number.MAX_SAFE_INTEGER);
+      }
+      await session.call({
+        method: UserServiceService.addUser,
+        request: () => ({ user, bytesPerSecond }),
+        effect: 'idempotent_write',
+        route: session.anyBroker(),
+        options,
+        optionNames: { bytesPerSecond: true },
+      });
+    },
+    async removeUser(user, options) {
+      checkText('user', user);
+      await call(UserServiceService.removeUser, { user }, 'write', options);
+    },
+    async listUsers(options) {
+      const answers = await ofEveryBroker(session, options, 'listUsers', (ask) =>
+        ask(UserServiceService.listUsers, {}),
+      );
+      const users = (answers[0]?.users ?? []).map(({ user, grants, tokens, bytesPerSecond }) => ({
+        user,
+        bytesPerSecond,
+        grants: grants.map(toGrant),
+        tokens: tokens.map(({ id, createdMs }) => ({ id, createdMs })),
+      }));
+      return { users, rightsHold: answers.every(({ rightsHold }) => rightsHold) };
+    },
+    async createToken(user, options) {
+      checkText('user', user);
+      const { id, token } = await call(UserServiceService.createToken, { user }, 'write', options);
+      return { id, token };
+    },
+    async revokeToken(user, id, options) {
+      checkText('user', user);
+      checkText('id', id);
+      await call(UserServiceService.revokeToken, { user, id }, 'write', options);
+    },
+    async grant(user, grants, options) {
+      checkText('user', user);
+      const request = { user, add: wireGrants(grants), remove: [] };
+      await call(UserServiceService.changeGrants, request, 'idempotent_write', options);
+    },
+    async revoke(user, grants, options) {
+      checkText('user', user);
+      const request = { user, add: [], remove: wireGrants(grants) };
+      await call(UserServiceService.changeGrants, request, 'idempotent_write', options);
+    },
+  };
+}
+
+function wireGrants(grants: readonly Grant[]): WireGrant[] {
+  checkList('grants', grants);
+  return grants.map((grant, index) => {
+    checkObject(`grants[${index}]`, grant);
+    const { right, name = '' } = grant;
+    checkedChoice<Right>('right', right, RIGHT_NAMES);
+    return { right: WIRE_RIGHTS[right as RightName], name };
+  });
+}
+
+function toGrant({ right, name }: WireGrant): Grant {
+  const known = rightOf(right) ?? 'unknown';
+  return name === '' ? { right: known } : { right: known, name };
+}

@@ -1,0 +1,126 @@
+/**
+ * SDK call that reads committed records of a partition. It asks for record batches and decodes them here, as the
+ * consumer does: brokers do not look into compressed ones.
+ */
+import { FetchFormat, LogServiceService } from '../../../gen/bellwether/v1/log_service.js';
+import type { FetchResponse } from '../../../gen/bellwether/v1/log_service.js';
+import { checkRef } from '../base/checked-argument.js';
+import { checkedChoice, checkedOption } from '../base/checked-option.js';
+import { recordsOf } from '../records/consumed-batch.js';
+import { readable } from '../records/received-record.js';
+import { TIMEOUT_MAX_MS } from '../base/call-options.js';
+import type { Session } from '../routing/session.js';
+import type { ReadableRecord, FetchOptions, FetchResult, PartitionRef } from '../types/types.js';
+import { FETCH_RECORDS_MAX } from '../../base/limits.js';
+
+const MAX_RECORDS_DEFAULT = 500;
+
+/** In bytes. */
+const MAX_BYTES_DEFAULT = 1024 * 1024;
+const MAX_BYTES_MAX = 2 * 1024 * 1024;
+
+const OPTIONS = {
+  maxRecords: true,
+  wholeBatches: true,
+  maxBytes: true,
+  maxWaitMs: true,
+  allowFollower: true,
+} as const;
+
+/** What is kept of an attempt's time for the way there and back, in milliseconds. */
+const ANSWER_MARGIN_MS = 250;
+
+/**
+ * Reads from `offset` on. A wait for the first record ends before the attempt does, so that a
+ * partition with nothing new gives an empty result and not a timeout. While no leader is known, a replica
+ * serves what it knows to be committed.
+ */
+export async function fetch(
+  session: Session,
+  ref: PartitionRef,
+  offset: number,
+  options: FetchOptions | undefined,
+): Promise<FetchResult> {
+  checkRef(ref);
+  const { topic, partition } = ref;
+  checkedOption('offset', offset, 0, Number.MAX_SAFE_INTEGER);
+  const maxBytes = checkedOption('maxBytes', options?.maxBytes ?? MAX_BYTES_DEFAULT, 1, MAX_BYTES_MAX);
+  const maxWaitMs = checkedOption('maxWaitMs', options?.maxWaitMs ?? 0, 0, TIMEOUT_MAX_MS);
+  const maxRecords = checkedOption(
+    'maxRecords',
+    options?.maxRecords ?? MAX_RECORDS_DEFAULT,
+    1,
+    FETCH_RECORDS_MAX,
+  );
+  const wholeBatches = checkedChoice('wholeBatches', options?.wholeBatches ?? false, [true, false]);
+  const allowFollower = checkedChoice('allowFollower', options?.allowFollower ?? false, [true, false]);
+  const topicId = session.places.topicIdAt(ref, offset);
+  const response = await session
+    .call({
+      method: LogServiceService.fetch,
+      request: (timeoutMs) => ({
+        topic,
+        partition,
+        offset,
+        topicId,
+        maxRecords,
+        maxBytes,
+        maxWaitMs: Math.min(maxWaitMs, Math.max(0, Math.floor(timeoutMs) - ANSWER_MARGIN_MS)),
+        format: session.smallFetches ? FetchFormat.RECORDS : FetchFormat.RECORD_BATCHES,
+        allowFollower,
+        anyCodec: true,
+      }),
+      effect: 'read',
+      route: session.leaderOf(ref, allowFollower ? 'any' : 'leader_or_any'),
+      expectedMs: maxWaitMs,
+      options,
+      optionNames: OPTIONS,
+    })
+    .catch((error: unknown) => {
+      session.places.failed([ref], error);
+      throw error;
+    });
+  const result = toFetchResult(ref, response, offset, maxRecords, wholeBatches);
+  session.places.fetched(ref, result.nextOffset, response.topicId);
+  return result;
+}
+
+/**
+ * At most `maxRecords` from `offset` on, and the rest of the last batch where batches are to be whole. A batch that cannot be read ends the result before it, and fails the call that
+ * begins at it.
+ *
+ * @throws BellwetherError CORRUPT_RECORD_BATCH, UNSUPPORTED_RECORD_BATCH
+ */
+function toFetchResult(
+  ref: PartitionRef,
+  response: FetchResponse,
+  offset: number,
+  maxRecords: number,
+  wholeBatches: boolean,
+): FetchResult {
+  const { highWatermark, logStartOffset } = response;
+  if (response.records.length > 0) {
+    const { nextOffset } = response;
+    const sent = response.records.map(({ offset, key, value, headers, timestampMs }) =>
+      readable({
+        ...{ offset, key, value, timestampMs },
+        headers: headers.map((header) => ({ key: header.key, value: header.value })),
+      }),
+    );
+    return { records: sent, highWatermark, logStartOffset, nextOffset };
+  }
+  const records: ReadableRecord[] = [];
+  const result = (nextOffset: number) => ({ records, highWatermark, logStartOffset, nextOffset });
+  const behindLast = (): number => (records.at(-1)?.offset ?? offset - 1) + 1;
+  for (const batch of response.recordBatches) {
+    try {
+      const most = wholeBatches ? Number.MAX_SAFE_INTEGER : maxRecords - records.length;
+      for (const record of recordsOf(ref, batch, offset, most)) records.push(record);
+    } catch (error) {
+      if (records.length === 0) throw error;
+      return result(behindLast());
+    }
+    if (records.length >= maxRecords) return result(behindLast());
+  }
+  return result(response.nextOffset);
+}

@@ -1,0 +1,228 @@
+/**
+ * A consumer that shares topics with the others of its group. For each share that it gets it reads as any consumer of those
+ * partitions does; when members come or go it commits, and comes back for the next share.
+ */
+import { BellwetherError } from '../../errors/bellwether-error.js';
+import type { Reason } from '../../errors/bellwether-error.js';
+import { checkText } from '../base/checked-argument.js';
+import { checkNames } from '../base/checked-option.js';
+import { checkedHandler, createConsumer } from './consumer.js';
+import { invalid } from './consumer-tracks.js';
+import { type Share, sharesOf } from './group-shares.js';
+import { Iteration } from './iteration.js';
+import type { Lifetime } from '../base/lifetime.js';
+import type { Session } from '../routing/session.js';
+import type { CommittedOffset, PartitionRef } from '../types/types-base.js';
+import type {
+  BatchHandler,
+  ConsumedBatch,
+  Consumer,
+  GroupConsumerOptions,
+  HandlerOptions,
+  MessageHandler,
+  PartitionRecord,
+} from '../types/types-consumer.js';
+import type { ReadableRecord } from '../types/types-records.js';
+import { WantedTopics } from './wanted-topics.js';
+
+const AUTO_COMMIT_MS = 1_000;
+
+/** How long a member has no partitions before it is said that a topic of its group is missing, in milliseconds. */
+const IDLE_TELL_MS = 1_000;
+
+/** Pause before a member whose topic is gone asks for its next share, in milliseconds: the coordinator may not know yet. */
+const GONE_PAUSE_MS = 100;
+const GONE: ReadonlySet<Reason> = new Set<Reason>(['UNKNOWN_TOPIC_OR_PARTITION', 'UNKNOWN_TOPIC_ID']);
+
+const OPTIONS = {
+  topics: true,
+  group: true,
+  fallback: true,
+  autoCommitIntervalMs: true,
+  prefetchBytes: true,
+  maxBytes: true,
+  signal: true,
+  timeoutMs: true,
+  onAssigned: true,
+  onRevoked: true,
+} as const;
+
+/** @throws BellwetherError INVALID_REQUEST when an option is unknown or out of its bounds. */
+export function createGroupConsumer(session: Session, options: GroupConsumerOptions): Consumer {
+  checkNames('consumer', options, OPTIONS);
+  checkText('group', options.group);
+  return new GroupConsumer(session, options);
+}
+
+class GroupConsumer implements Consumer {
+  readonly #session: Session;
+  readonly #options: GroupConsumerOptions;
+  readonly #topics: WantedTopics;
+  readonly #iteration: Iteration;
+  /** Reads the present share. */
+  #reader: Consumer | undefined;
+
+  constructor(session: Session, options: GroupConsumerOptions) {
+    this.#session = session;
+    this.#options = options;
+    this.#topics = new WantedTopics(session, options.topics);
+    this.#iteration = new Iteration(session, options.signal);
+  }
+
+  get generation(): number | undefined {
+    return this.#reader?.generation;
+  }
+
+  batches(): AsyncGenerator<ConsumedBatch, void, undefined> {
+    return this.#read((reader) => reader.batches());
+  }
+
+  records(): AsyncGenerator<PartitionRecord & ReadableRecord, void, undefined> {
+    return this.#read((reader) => reader.records());
+  }
+
+  [Symbol.asyncIterator](): AsyncGenerator<PartitionRecord & ReadableRecord, void, undefined> {
+    return this.records();
+  }
+
+  async eachMessage(handler: MessageHandler, options?: HandlerOptions): Promise<void> {
+    checkedHandler(handler, options);
+    return this.#handle(handler, (reader, watched) => reader.eachMessage(watched, options));
+  }
+
+  async eachBatch(handler: BatchHandler, options?: HandlerOptions): Promise<void> {
+    checkedHandler(handler, options);
+    return this.#handle(handler, (reader, watched) => reader.eachBatch(watched, options));
+  }
+
+  close(): Promise<void> {
+    return this.#iteration.close();
+  }
+
+  pause(partitions: readonly PartitionRef[]): void {
+    this.#present().pause(partitions);
+  }
+
+  resume(partitions: readonly PartitionRef[]): void {
+    this.#present().resume(partitions);
+  }
+
+  seek(partition: PartitionRef, offset: number): void {
+    this.#present().seek(partition, offset);
+  }
+
+  position(partition: PartitionRef): number | undefined {
+    return this.#present().position(partition);
+  }
+
+  lag(partition: PartitionRef): number | undefined {
+    return this.#present().lag(partition);
+  }
+
+  commit(offsets?: readonly CommittedOffset[]): Promise<void> {
+    return this.#present().commit(offsets);
+  }
+
+  #present(): Consumer {
+    if (this.#reader !== undefined) return this.#reader;
+    throw invalid('this member of the group has no partitions now', 'partitions');
+  }
+
+  async *#read<T>(readFrom: (reader: Consumer) => AsyncIterable<T>): AsyncGenerator<T, void, undefined> {
+    const lifetime = this.#iteration.begin();
+    const { group, timeoutMs } = this.#options;
+    const options = timeoutMs === undefined ? undefined : { timeoutMs };
+    try {
+      const shares = sharesOf(this.#session, { group, topics: this.#topics, options }, lifetime);
+      for await (const share of shares) yield* this.#readShare(share, lifetime, readFrom);
+    } finally {
+      this.#iteration.end();
+    }
+  }
+
+  async *#readShare<T>(
+    { generation, partitions, over }: Share,
+    lifetime: Lifetime,
+    readFrom: (reader: Consumer) => AsyncIterable<T>,
+  ): AsyncGenerator<T, void, undefined> {
+    const {
+      topics: _,
+      onAssigned,
+      onRevoked,
+      autoCommitIntervalMs = AUTO_COMMIT_MS,
+      ...rest
+    } = this.#options;
+    onAssigned?.(partitions);
+    try {
+      if (partitions.length === 0) {
+        const forget = lifetime.after(IDLE_TELL_MS, () => void this.#tellOfMissing());
+        await ended(over);
+        forget();
+        return;
+      }
+      const options = { ...rest, partitions, generation, autoCommitIntervalMs, signal: over };
+      this.#reader = createConsumer(this.#session, options);
+      yield* readFrom(this.#reader);
+    } catch (error) {
+      if (!(error instanceof BellwetherError)) throw error;
+      // Others have these partitions by now, or nobody: this member comes back for its next share.
+      if (GONE.has(error.reason)) await lifetime.sleep(GONE_PAUSE_MS);
+      else if (error.reason !== 'FENCED_GENERATION') throw error;
+    } finally {
+      this.#reader = undefined;
+      onRevoked?.(partitions);
+    }
+  }
+
+  /** A name that is misspelt would be waited for in silence. */
+  async #tellOfMissing(): Promise<void> {
+    const missing = await this.#topics.missing().catch(() => []);
+    if (missing.length === 0) return;
+    const topic = missing.join(', ');
+    const message = `group ${this.#options.group} has no partitions: it waits for topic ${topic}, which does not exist`;
+    const error = new BellwetherError('UNKNOWN_TOPIC_OR_PARTITION', message, { metadata: { topic } });
+    this.#session.retried(error, IDLE_TELL_MS);
+  }
+
+  /** Has each share handled. What a handler throws ends it, and is no error of the consumer's own. */
+  async #handle<T>(
+    handler: (given: T) => unknown,
+    handle: (reader: Consumer, watched: (given: T) => Promise<void>) => Promise<void>,
+  ): Promise<void> {
+    const watched = async (given: T): Promise<void> => {
+      try {
+        await handler(given);
+      } catch (error) {
+        throw new HandlerFailure(error);
+      }
+    };
+    try {
+      // All is handled within: there is nothing to take.
+      await this.#read((reader) => nothingBut(handle(reader, watched))).next();
+    } catch (error) {
+      throw error instanceof HandlerFailure ? error.cause : error;
+    }
+  }
+}
+
+class HandlerFailure extends Error {
+  constructor(cause: unknown) {
+    super('a handler has failed', { cause });
+  }
+}
+
+/** Gives nothing, and ends with `work`. */
+function nothingBut(work: Promise<void>): AsyncIterable<never> {
+  const next = async (): Promise<IteratorReturnResult<undefined>> => {
+    await work;
+    return { done: true, value: undefined };
+  };
+  return { [Symbol.asyncIterator]: () => ({ next }) };
+}
+
+function ended(signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal.aborted) resolve();
+    else signal.addEventListener('abort', () => resolve(), { once: true });
+  });
+}

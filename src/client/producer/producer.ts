@@ -1,0 +1,348 @@
+/** The producer: takes records, puts them into the batches of their partitions, and keeps the bounds. */
+import { BellwetherError } from '../../errors/bellwether-error.js';
+import { invariant } from '../../base/invariant.js';
+import type { LogRecord } from '../../records/log-record.js';
+import { RecycledMemory } from './batch-memory.js';
+import { checkList, checkText } from '../base/checked-argument.js';
+import { checkedOption, checkNames, isObject } from '../base/checked-option.js';
+import { compressorFor } from '../records/compression.js';
+import { toWireAcks } from '../base/convert.js';
+import { initProducer } from '../calls/init-producer.js';
+import { LeaderStreams } from './leader-streams.js';
+import { closedError } from '../base/lifetime.js';
+import type { Lifetime } from '../base/lifetime.js';
+import { partitionName } from '../routing/metadata-cache.js';
+import { checkedPartition, copyFrom, memoryOf, ownCopy, toLogRecord } from '../records/outgoing.js';
+import { toLogRecords, toOutgoing } from '../records/outgoing.js';
+import type { Outgoing } from '../records/outgoing.js';
+import { PartitionQueue } from './partition-queue.js';
+import type { PendingBatch } from './pending-batch.js';
+import type { Pumped, QueueContext } from './queue-context.js';
+import { SendBuffer } from './send-buffer.js';
+import { place, SentRuns } from './sent-runs.js';
+import type { Taken } from './send-buffer.js';
+import type { Session } from '../routing/session.js';
+import { TIMEOUT_MAX_MS } from '../base/call-options.js';
+import { TopicPartitioners } from './topic-partitioners.js';
+import type {
+  AppendedRange,
+  OutgoingRecord,
+  Producer,
+  ProducerIdentity,
+  ProducerOptions,
+  RecordPlace,
+  SettledRange,
+} from '../types/types-producer.js';
+import type { PartitionRef } from '../types/types-base.js';
+
+/** How often deadlines are looked at, in milliseconds, while anything has no outcome. */
+const DEADLINE_LOOK_MS = 100;
+
+/** Batches of one partition in flight at most: brokers deduplicate only the last five of a producer. */
+const IN_FLIGHT_MAX = 5;
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+
+const OPTIONS = {
+  acks: true,
+  batchBytes: true,
+  lingerMs: true,
+  bufferBytes: true,
+  deliveryTimeoutMs: true,
+  compression: true,
+} as const;
+
+/** @throws BellwetherError INVALID_REQUEST when an option is unknown or out of its bounds. */
+export function createProducer(session: Session, options: ProducerOptions = {}): Producer {
+  checkNames('producer', options, OPTIONS);
+  return new BatchingProducer(session, options);
+}
+
+class BatchingProducer implements Producer {
+  readonly #session: Session;
+  readonly #lifetime: Lifetime;
+  readonly #streams: LeaderStreams;
+  readonly #buffer: SendBuffer;
+  readonly #topics: TopicPartitioners;
+  readonly #context: QueueContext;
+  readonly #lingerMs: number;
+  readonly #deliveryTimeoutMs: number;
+  readonly #queues = new Map<string, PartitionQueue>();
+  /** Those of topics that were deleted and created again, until their last batches are refused. */
+  #outdated: PartitionQueue[] = [];
+  /** Queues to be pumped once this turn of the event loop is over, when all of its records are in. */
+  readonly #touched = new Set<Pumped>();
+  #pumps = false;
+  #id: Promise<ProducerIdentity> | undefined;
+  #deadlineTimer: NodeJS.Timeout | undefined;
+  #closing: Promise<void> | undefined;
+
+  constructor(session: Session, options: ProducerOptions) {
+    const { acks = 'all', batchBytes = 512 * KIB, lingerMs = 0, bufferBytes = 32 * MIB } = options;
+    this.#lingerMs = checkedOption('lingerMs', lingerMs, 0, 60_000);
+    this.#deliveryTimeoutMs = checkedOption(
+      'deliveryTimeoutMs',
+      options.deliveryTimeoutMs ?? 30_000,
+      1,
+      TIMEOUT_MAX_MS,
+    );
+    this.#buffer = new SendBuffer(checkedOption('bufferBytes', bufferBytes, MIB, 1024 * MIB));
+    this.#session = session;
+    this.#lifetime = session.beginLifetime(undefined);
+    this.#streams = new LeaderStreams(this.#lifetime, (address, timeoutMs) =>
+      session.dial(address, timeoutMs),
+    );
+    this.#topics = new TopicPartitioners(
+      session,
+      this.#lifetime,
+      (ref) => this.#queues.get(partitionName(ref))?.batchCount ?? 0,
+      () => this.#buffer.admit(),
+    );
+    this.#context = {
+      acks: toWireAcks(acks),
+      batchBytes: checkedOption('batchBytes', batchBytes, KIB, MIB),
+      memory: new RecycledMemory(batchBytes),
+      deliveryTimeoutMs: this.#deliveryTimeoutMs,
+      lingers: lingerMs > 0,
+      inFlightMax: IN_FLIGHT_MAX,
+      compressor: compressorFor(options.compression ?? 'none'),
+      producerId: acks === 'all' ? (used) => this.#producerId(used) : undefined,
+      ...this.#services(),
+    };
+    this.#lifetime.onClose(() => this.#abandon());
+  }
+
+  get bufferedBytes(): number {
+    return this.#buffer.bytes;
+  }
+
+  async send(topic: string, record: OutgoingRecord): Promise<RecordPlace> {
+    const logRecord = toLogRecord(record);
+    const { partition } = record;
+    const taken = this.#takeAtOnce(topic, logRecord, partition);
+    return place(taken ?? (await this.#takeInTurn(topic, ownCopy(logRecord), partition)));
+  }
+
+  trySend(topic: string, record: OutgoingRecord): Promise<RecordPlace> | undefined {
+    this.#checkSend(topic);
+    const taken = this.#buffer.isWaitedFor
+      ? undefined
+      : this.#take(topic, toLogRecord(record), record.partition);
+    return taken === undefined ? undefined : place(taken);
+  }
+
+  async sendAll(topic: string, records: readonly OutgoingRecord[]): Promise<readonly AppendedRange[]> {
+    checkList('records', records);
+    checkText('topic', topic);
+    const runs = new SentRuns();
+    await this.#takeAll(topic, records, toLogRecords(records), runs, (error) => {
+      throw error;
+    });
+    return runs.acknowledged();
+  }
+
+  async sendAllSettled(topic: string, records: readonly OutgoingRecord[]): Promise<readonly SettledRange[]> {
+    checkList('records', records);
+    checkText('topic', topic);
+    const runs = new SentRuns();
+    await this.#takeAll(topic, records, toOutgoing(records), runs, (error, partition) => {
+      runs.refused(partition, error);
+    });
+    return runs.settled();
+  }
+
+  async flush(): Promise<void> {
+    while (this.#buffer.isWaitedFor || this.#buffer.batches.length > 0) {
+      const batches = this.#buffer.batches;
+      this.#sealAll();
+      await Promise.allSettled(batches.map(({ settled }) => settled));
+      if (!this.#buffer.isWaitedFor) return;
+      await this.#lifetime.sleep(1); // Those that waited are let in as the buffer empties.
+    }
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.flush().finally(() => {
+      this.#streams.end();
+      this.#lifetime.close();
+    });
+    return this.#closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  /** Puts a record into its batch; undefined when there is no room, or its topic is not known yet. */
+  #take(topic: string, record: LogRecord, named: number | undefined): Taken | undefined {
+    const bytes = memoryOf(record);
+    if (!this.#buffer.hasRoom(bytes)) return undefined;
+    const partition =
+      named === undefined ? this.#topics.partitionOf(topic, record.key) : checkedPartition(named);
+    if (partition === undefined) return undefined;
+    const batch = this.#queueOf({ topic, partition }).append(record, performance.now());
+    this.#buffer.add(batch, bytes);
+    return { partition, batch, index: batch.recordCount - 1 };
+  }
+
+  /** Takes records one behind the other. `outgoing` is what became of `given`. */
+  async #takeAll(
+    topic: string,
+    given: readonly OutgoingRecord[],
+    outgoing: Outgoing[],
+    runs: SentRuns,
+    refused: (error: unknown, partition: number | undefined) => void,
+  ): Promise<void> {
+    const partitions = given.map((record) => (isObject(record) ? record.partition : undefined));
+    let isOwn = false;
+    for (const [index, partition] of partitions.entries()) {
+      try {
+        let taken = this.#takeAtOnce(topic, sendable(outgoing[index]), partition);
+        if (taken === undefined) {
+          // The caller goes on from here.
+          if (!isOwn) copyFrom(outgoing, index);
+          isOwn = true;
+          taken = await this.#takeInTurn(topic, sendable(outgoing[index]), partition);
+        }
+        runs.taken(taken);
+      } catch (error) {
+        refused(error, partition);
+      }
+    }
+  }
+
+  /** As `#take`, unless others wait already. */
+  #takeAtOnce(topic: string, record: LogRecord, named: number | undefined): Taken | undefined {
+    this.#checkSend(topic);
+    return this.#buffer.isWaitedFor ? undefined : this.#take(topic, record, named);
+  }
+
+  async #takeInTurn(topic: string, record: LogRecord, named: number | undefined): Promise<Taken> {
+    this.#checkSend(topic);
+    const take = (): Taken | undefined => this.#take(topic, record, named);
+    const taken = this.#buffer.isWaitedFor ? undefined : take();
+    if (taken !== undefined) return taken;
+    this.#lookAtDeadlines();
+    return this.#buffer.wait(take, performance.now() + this.#deliveryTimeoutMs);
+  }
+
+  /** One id for all partitions, and another one when one of them has used up the epochs of `used`. */
+  async #producerId(used: number | undefined): Promise<number> {
+    this.#id ??= initProducer(this.#session, undefined);
+    try {
+      const { producerId } = await this.#id;
+      if (producerId !== used) return producerId;
+    } catch (error) {
+      this.#id = undefined;
+      throw error;
+    }
+    this.#id = undefined;
+    return this.#producerId(used);
+  }
+
+  #queueOf(ref: PartitionRef): PartitionQueue {
+    const name = partitionName(ref);
+    const topicId = this.#topics.idOf(ref.topic);
+    const known = this.#queues.get(name);
+    if (known !== undefined && (known.topicId === topicId || topicId === '')) return known;
+    if (known !== undefined && known.topicId !== '') this.#outdated.push(known);
+    const queue = known?.topicId === '' ? known : new PartitionQueue(ref, this.#context);
+    queue.topicId = topicId;
+    this.#queues.set(name, queue);
+    return queue;
+  }
+
+  #checkSend(topic: string): void {
+    checkText('topic', topic);
+    if (this.#lifetime.closed && this.#closing === undefined) throw closedError();
+    if (this.#closing !== undefined) throw closedError('producer');
+  }
+
+  /** What the queues ask of this producer. */
+  #services() {
+    const session = this.#session;
+    const streams = this.#streams;
+    const lifetime = this.#lifetime;
+    return {
+      isClosed: () => lifetime.closed,
+      routeTo: (ref: PartitionRef) => session.leaderOf(ref),
+      openStream: (address: string, timeoutMs: number) => streams.open(address, timeoutMs),
+      beginAttempt: (...[asked, effect]: Parameters<QueueContext['beginAttempt']>) =>
+        session.beginAttempt(asked, effect),
+      endAttempt: (attempt: Parameters<QueueContext['endAttempt']>[0]) => session.endAttempt(attempt),
+      sleep: (pauseMs: number) => lifetime.sleep(pauseMs),
+      retried: (error: BellwetherError, oldest: PendingBatch | undefined) => {
+        if (oldest !== undefined) session.retried(error, performance.now() - oldest.createdMs);
+      },
+      whenRoom: (...[stream, queue, canGrow]: Parameters<QueueContext['whenRoom']>) =>
+        streams.whenRoom(stream, queue, canGrow),
+      began: (queue: Pumped, batch: PendingBatch) => this.#began(queue, batch),
+      sealed: (queue: Pumped) => this.#topics.sealed(queue.ref),
+      settled: (batch: PendingBatch) => this.#buffer.release(batch),
+      denied: (topic: string, topicId: string) => this.#topics.forget(topic, topicId),
+    };
+  }
+
+  #began(queue: Pumped, batch: PendingBatch): void {
+    this.#lookAtDeadlines();
+    this.#touch(queue);
+    if (this.#lingerMs === 0) return;
+    this.#lifetime.after(this.#lingerMs, () => {
+      queue.ripen(batch);
+      queue.pump();
+    });
+  }
+
+  #touch(queue: Pumped): void {
+    this.#touched.add(queue);
+    if (this.#pumps) return;
+    this.#pumps = true;
+    // A record alone leaves once the caller and the promises at hand are done. Those behind it wait for a turn of the
+    // event loop, in which more of them may come together.
+    if (this.#buffer.bytes === 0) process.nextTick(() => this.#pump());
+    else setImmediate(() => this.#pump());
+  }
+
+  #pump(): void {
+    this.#pumps = false;
+    const touched = [...this.#touched];
+    this.#touched.clear();
+    for (const each of touched) each.pump();
+  }
+
+  get #allQueues(): PartitionQueue[] {
+    return [...this.#queues.values(), ...this.#outdated];
+  }
+
+  #sealAll(): void {
+    for (const queue of this.#allQueues) {
+      queue.seal();
+      queue.pump();
+    }
+  }
+
+  #lookAtDeadlines(): void {
+    this.#deadlineTimer ??= setTimeout(() => {
+      this.#deadlineTimer = undefined;
+      const nowMs = performance.now();
+      this.#buffer.expire(nowMs);
+      for (const queue of this.#allQueues) queue.expire(nowMs);
+      this.#outdated = this.#outdated.filter(({ batchCount }) => batchCount > 0);
+      if (this.#buffer.bytes > 0 || this.#buffer.isWaitedFor) this.#lookAtDeadlines();
+    }, DEADLINE_LOOK_MS);
+  }
+
+  /** The client is closed. */
+  #abandon(): void {
+    clearTimeout(this.#deadlineTimer);
+    this.#buffer.refuse(closedError());
+    for (const queue of this.#allQueues) queue.abandon(closedError());
+  }
+}
+
+function sendable(outgoing: Outgoing | undefined): LogRecord {
+  invariant(outgoing !== undefined, 'there is one for each record that was given');
+  if (outgoing instanceof BellwetherError) throw outgoing;
+  return outgoing;
+}

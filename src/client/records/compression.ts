@@ -1,0 +1,56 @@
+/** Compression of record batches as the SDK's callers name it, and what they are told where it fails. */
+import { BellwetherError } from '../../errors/bellwether-error.js';
+import { CODEC, codecOf, DECOMPRESSED_BYTES_MAX } from '../../wire/codecs.js';
+import { checkedChoice } from '../base/checked-option.js';
+import type { Compression } from '../types/types-producer.js';
+
+/** Compresses the records of one batch, beside the event loop. */
+export type Compressor = (
+  body: Uint8Array,
+) => Promise<{ readonly compression: number; readonly body: Uint8Array }>;
+
+/**
+ * What compresses so; undefined for `none`.
+ *
+ * @throws BellwetherError INVALID_REQUEST for another name, and when this Node has no zstd.
+ */
+export function compressorFor(name: Compression): Compressor | undefined {
+  checkedChoice<Compression>('compression', name, ['none', 'gzip', 'zstd']);
+  if (name === 'none') return undefined;
+  const compression = CODEC[name];
+  const compress = codecOf(compression)?.compress;
+  if (compress === undefined) throw noZstd();
+  return async (body) => ({ compression, body: await compress(body) });
+}
+
+/**
+ * The records of a batch that was compressed so.
+ *
+ * @throws BellwetherError UNSUPPORTED_RECORD_BATCH for a codec that nobody knows, CORRUPT_RECORD_BATCH when the bytes are damaged or come to more than 64 MiB.
+ */
+export function decompressed(body: Uint8Array, compression: number): Uint8Array {
+  const codec = codecOf(compression);
+  if (codec === undefined) throw unknownCodec(compression);
+  try {
+    return codec.decompressSync(body, { maxOutputLength: DECOMPRESSED_BYTES_MAX });
+  } catch (cause) {
+    const problem = cause instanceof Error ? cause.message : String(cause);
+    throw new BellwetherError('CORRUPT_RECORD_BATCH', `the record batch cannot be decompressed: ${problem}`, {
+      metadata: { problem },
+      cause,
+    });
+  }
+}
+
+function noZstd(): BellwetherError {
+  const message = `to compress with zstd needs Node 22.15 or later; this is Node ${process.versions.node}`;
+  const metadata = { field: 'compression', compression: 'zstd', node: process.versions.node };
+  return new BellwetherError('INVALID_REQUEST', message, { metadata });
+}
+
+function unknownCodec(compression: number): BellwetherError {
+  const message = `the record batch is compressed with codec ${compression}, which nobody knows`;
+  return new BellwetherError('UNSUPPORTED_RECORD_BATCH', message, {
+    metadata: { compression: String(compression) },
+  });
+}

@@ -1,0 +1,122 @@
+/** A record batch on the consumer's side: decompressed and decoded when somebody asks for its records. */
+import {
+  BATCH_ATTRIBUTE,
+  BATCH_HEADER_BYTES,
+  NO_PRODUCER,
+  readBatchHeader,
+} from '../../records/batch-header.js';
+import type { BatchHeader } from '../../records/batch-header.js';
+import { decodeRecordBatch } from '../../records/batch-decode.js';
+import { stampProducer, writeBatchHeader } from '../../records/batch-encode.js';
+import { stampBatch } from '../../records/batch-header.js';
+import { asOffset } from '../../records/offset.js';
+import { BellwetherError } from '../../errors/bellwether-error.js';
+import { fromServiceError } from '../../wire/status.js';
+import { decompressed } from './compression.js';
+import { partitionName } from '../routing/metadata-cache.js';
+import { readable } from './received-record.js';
+import type { ConsumedBatch } from '../types/types-consumer.js';
+import type { PartitionRef } from '../types/types-base.js';
+import type { ReadableRecord } from '../types/types-records.js';
+
+/** Where the partition stood when the batch was sent. */
+export interface LogEnds {
+  readonly highWatermark: number;
+  readonly logStartOffset: number;
+}
+
+/** The records of `bytes` from `fromOffset` on; undefined when it has none. */
+export function consumedBatch(
+  ref: PartitionRef,
+  bytes: Uint8Array,
+  fromOffset: number,
+  ends: LogEnds,
+): ConsumedBatch | undefined {
+  const header = readBatchHeader(bytes);
+  const nextOffset = header.baseOffset + header.lastOffsetDelta + 1;
+  const baseOffset = Math.max(header.baseOffset, fromOffset);
+  if (baseOffset >= nextOffset) return undefined;
+  return {
+    topic: ref.topic,
+    partition: ref.partition,
+    baseOffset,
+    nextOffset,
+    recordCount: nextOffset - baseOffset,
+    highWatermark: ends.highWatermark,
+    logStartOffset: ends.logStartOffset,
+    records: () => decoded({ ...ref, bytes, header }, baseOffset, Number.MAX_SAFE_INTEGER),
+  };
+}
+
+/** What is left of `batch` behind its first `handedOut` records, which have been decoded. */
+export function restOf(
+  batch: ConsumedBatch,
+  records: readonly ReadableRecord[],
+  handedOut: number,
+): ConsumedBatch | undefined {
+  const rest = records.slice(handedOut);
+  const [first] = rest;
+  if (first === undefined) return undefined;
+  return { ...batch, baseOffset: first.offset, recordCount: rest.length, records: () => rest };
+}
+
+/**
+ * The records of `bytes` from `fromOffset` on, at most `maxRecords`.
+ *
+ * @throws BellwetherError CORRUPT_RECORD_BATCH, UNSUPPORTED_RECORD_BATCH for a codec that this Node has not; its metadata
+ * says where the batch is.
+ */
+export function recordsOf(
+  { topic, partition }: PartitionRef,
+  bytes: Uint8Array,
+  fromOffset: number,
+  maxRecords: number,
+): ReadableRecord[] {
+  return decoded({ topic, partition, bytes, header: readBatchHeader(bytes) }, fromOffset, maxRecords);
+}
+
+interface PlacedBatch extends PartitionRef {
+  readonly bytes: Uint8Array;
+  readonly header: BatchHeader;
+}
+
+function decoded(batch: PlacedBatch, fromOffset: number, maxRecords: number): ReadableRecord[] {
+  try {
+    return decodeRecordBatch(plain(batch.bytes, batch.header), asOffset(fromOffset), maxRecords).map(
+      readable,
+    );
+  } catch (error) {
+    throw unreadable(batch, fromServiceError(error));
+  }
+}
+
+/** The same error with the place of the batch, so that a reader can go on behind it. */
+function unreadable({ topic, partition, header }: PlacedBatch, error: BellwetherError): BellwetherError {
+  const nextOffset = header.baseOffset + header.lastOffsetDelta + 1;
+  const place = `${partitionName({ topic, partition })}, offsets ${header.baseOffset} to ${nextOffset - 1}`;
+  return new BellwetherError(error.reason, `${place}: ${error.message}`, {
+    metadata: {
+      ...error.metadata,
+      topic,
+      partition: String(partition),
+      offset: String(header.baseOffset),
+      next_offset: String(nextOffset),
+    },
+    cause: error,
+  });
+}
+
+/** The same batch without compression; its checksum is made anew. */
+export function plain(bytes: Uint8Array, header: BatchHeader): Uint8Array {
+  if (header.compression === 0) return bytes;
+  const body = decompressed(bytes.subarray(BATCH_HEADER_BYTES), header.compression);
+  // A Buffer, as records without compression are parts of one.
+  const batch = Buffer.alloc(BATCH_HEADER_BYTES + body.length);
+  batch.set(body, BATCH_HEADER_BYTES);
+  const { recordCount, baseTimestampMs, maxTimestampMs, attributes } = header;
+  const kept = attributes & BATCH_ATTRIBUTE.LOG_APPEND_TIME;
+  writeBatchHeader(batch, { recordCount, baseTimestampMs, maxTimestampMs, attributes: kept });
+  stampProducer(batch, NO_PRODUCER);
+  stampBatch(batch, header.baseOffset, header.leaderEpoch);
+  return batch;
+}

@@ -1,0 +1,184 @@
+/**
+ * Errors as Kafka's clients know them. A code that a client does not expect of an API ends it, so each API has the list of those that
+ * its clients can handle (Apache Kafka's FetchCollector, ConsumerCoordinator, AbstractCoordinator and OffsetFetcherUtils).
+ */
+import type { BellwetherError, Reason } from '../../errors/bellwether-error.js';
+import type { Refusal } from '../../groups/membership.js';
+
+export const KAFKA_ERROR = {
+  UNKNOWN_SERVER_ERROR: -1,
+  NONE: 0,
+  OFFSET_OUT_OF_RANGE: 1,
+  CORRUPT_MESSAGE: 2,
+  UNKNOWN_TOPIC_OR_PARTITION: 3,
+  LEADER_NOT_AVAILABLE: 5,
+  NOT_LEADER_OR_FOLLOWER: 6,
+  REQUEST_TIMED_OUT: 7,
+  MESSAGE_TOO_LARGE: 10,
+  OFFSET_METADATA_TOO_LARGE: 12,
+  COORDINATOR_LOAD_IN_PROGRESS: 14,
+  COORDINATOR_NOT_AVAILABLE: 15,
+  NOT_COORDINATOR: 16,
+  INVALID_TOPIC_EXCEPTION: 17,
+  NOT_ENOUGH_REPLICAS: 19,
+  INVALID_REQUIRED_ACKS: 21,
+  ILLEGAL_GENERATION: 22,
+  INCONSISTENT_GROUP_PROTOCOL: 23,
+  INVALID_GROUP_ID: 24,
+  UNKNOWN_MEMBER_ID: 25,
+  INVALID_SESSION_TIMEOUT: 26,
+  REBALANCE_IN_PROGRESS: 27,
+  TOPIC_AUTHORIZATION_FAILED: 29,
+  GROUP_AUTHORIZATION_FAILED: 30,
+  CLUSTER_AUTHORIZATION_FAILED: 31,
+  UNSUPPORTED_SASL_MECHANISM: 33,
+  ILLEGAL_SASL_STATE: 34,
+  UNSUPPORTED_VERSION: 35,
+  TOPIC_ALREADY_EXISTS: 36,
+  INVALID_PARTITIONS: 37,
+  INVALID_REPLICATION_FACTOR: 38,
+  INVALID_REPLICA_ASSIGNMENT: 39,
+  INVALID_CONFIG: 40,
+  NOT_CONTROLLER: 41,
+  INVALID_REQUEST: 42,
+  UNSUPPORTED_FOR_MESSAGE_FORMAT: 43,
+  OUT_OF_ORDER_SEQUENCE_NUMBER: 45,
+  INVALID_PRODUCER_EPOCH: 47,
+  TRANSACTIONAL_ID_AUTHORIZATION_FAILED: 53,
+  SECURITY_DISABLED: 54,
+  KAFKA_STORAGE_ERROR: 56,
+  SASL_AUTHENTICATION_FAILED: 58,
+  NON_EMPTY_GROUP: 68,
+  GROUP_ID_NOT_FOUND: 69,
+  FETCH_SESSION_ID_NOT_FOUND: 70,
+  FENCED_LEADER_EPOCH: 74,
+  UNKNOWN_LEADER_EPOCH: 75,
+  UNSUPPORTED_COMPRESSION_TYPE: 76,
+  MEMBER_ID_REQUIRED: 79,
+  GROUP_MAX_SIZE_REACHED: 81,
+  FENCED_INSTANCE_ID: 82,
+  ELECTION_NOT_NEEDED: 84,
+  INVALID_RECORD: 87,
+  UNKNOWN_TOPIC_ID: 100,
+} as const;
+
+/** What a reason comes to, where the API of the call has no better word for it. */
+const CODES: Partial<Record<Reason, number>> = {
+  INVALID_REQUEST: KAFKA_ERROR.INVALID_REQUEST,
+  RECORD_BATCH_TOO_LARGE: KAFKA_ERROR.MESSAGE_TOO_LARGE,
+  UNSUPPORTED_RECORD_BATCH: KAFKA_ERROR.UNSUPPORTED_FOR_MESSAGE_FORMAT,
+  UNKNOWN_TOPIC_OR_PARTITION: KAFKA_ERROR.UNKNOWN_TOPIC_OR_PARTITION,
+  UNKNOWN_TOPIC_ID: KAFKA_ERROR.UNKNOWN_TOPIC_ID,
+  TOPIC_ALREADY_EXISTS: KAFKA_ERROR.TOPIC_ALREADY_EXISTS,
+  INVALID_REPLICATION_FACTOR: KAFKA_ERROR.INVALID_REPLICATION_FACTOR,
+  NOT_LEADER: KAFKA_ERROR.NOT_LEADER_OR_FOLLOWER,
+  NO_LEADER: KAFKA_ERROR.NOT_LEADER_OR_FOLLOWER,
+  NOT_ENOUGH_REPLICAS: KAFKA_ERROR.NOT_ENOUGH_REPLICAS,
+  // Perhaps written: librdkafka would take NOT_LEADER_OR_FOLLOWER for "certainly not".
+  LEADERSHIP_LOST: KAFKA_ERROR.REQUEST_TIMED_OUT,
+  COMMIT_TIMEOUT: KAFKA_ERROR.REQUEST_TIMED_OUT,
+  REQUEST_TIMEOUT: KAFKA_ERROR.REQUEST_TIMED_OUT,
+  UNCOMMITTED_BYTES_EXCEEDED: KAFKA_ERROR.REQUEST_TIMED_OUT,
+  BROKER_WRITE_BUFFER_FULL: KAFKA_ERROR.REQUEST_TIMED_OUT,
+  UNANSWERED_BYTES_EXCEEDED: KAFKA_ERROR.REQUEST_TIMED_OUT,
+  TOO_MANY_READS: KAFKA_ERROR.REQUEST_TIMED_OUT,
+  TOO_MANY_STREAMS: KAFKA_ERROR.REQUEST_TIMED_OUT,
+  OFFSET_OUT_OF_RANGE: KAFKA_ERROR.OFFSET_OUT_OF_RANGE,
+  OUT_OF_ORDER_SEQUENCE: KAFKA_ERROR.OUT_OF_ORDER_SEQUENCE_NUMBER,
+  FENCED_PRODUCER: KAFKA_ERROR.INVALID_PRODUCER_EPOCH,
+  FENCED_GENERATION: KAFKA_ERROR.ILLEGAL_GENERATION,
+  SHUTTING_DOWN: KAFKA_ERROR.NOT_LEADER_OR_FOLLOWER,
+  // Of a cluster that has just begun it is for some milliseconds: to be tried again.
+  FEATURE_LEVEL_TOO_LOW: KAFKA_ERROR.REQUEST_TIMED_OUT,
+  STORAGE_FAILED: KAFKA_ERROR.KAFKA_STORAGE_ERROR,
+  DISK_FULL: KAFKA_ERROR.KAFKA_STORAGE_ERROR,
+};
+
+/** Codes that the clients of an API can handle for a partition; anything else becomes the last one. */
+const HANDLED = {
+  produce: undefined,
+  fetch: [1, 3, 6, 29, 56, 74, 75, 100, 6],
+  listOffsets: [3, 5, 6, 29, 43, 56, 74, 75, 5],
+  metadata: [3, 5, 17, 29, 100, 5],
+  createTopics: undefined,
+  deleteTopics: undefined,
+  initProducerId: undefined,
+  findCoordinator: [15, 17, 24, 30, 42, 15],
+  offsetCommit: [3, 7, 12, 14, 15, 16, 22, 25, 27, 29, 30, 7],
+  offsetFetch: [14, 15, 16, 30, 14],
+  deleteGroups: undefined,
+  configs: undefined,
+  partitions: undefined,
+  offsetDelete: undefined,
+} as const satisfies Record<string, readonly number[] | undefined>;
+
+/** What a coordinator says no with. */
+const REFUSAL_CODES: Readonly<Record<Refusal['refusal'], number>> = {
+  notCoordinator: KAFKA_ERROR.NOT_COORDINATOR,
+  notAvailable: KAFKA_ERROR.COORDINATOR_NOT_AVAILABLE,
+  memberIdRequired: KAFKA_ERROR.MEMBER_ID_REQUIRED,
+  unknownMember: KAFKA_ERROR.UNKNOWN_MEMBER_ID,
+  wrongGeneration: KAFKA_ERROR.ILLEGAL_GENERATION,
+  rebalancing: KAFKA_ERROR.REBALANCE_IN_PROGRESS,
+  fencedInstance: KAFKA_ERROR.FENCED_INSTANCE_ID,
+  inconsistentProtocol: KAFKA_ERROR.INCONSISTENT_GROUP_PROTOCOL,
+  invalidSessionTimeout: KAFKA_ERROR.INVALID_SESSION_TIMEOUT,
+  full: KAFKA_ERROR.GROUP_MAX_SIZE_REACHED,
+  noGeneration: KAFKA_ERROR.INVALID_GROUP_ID,
+  invalidGroup: KAFKA_ERROR.INVALID_GROUP_ID,
+  nonEmpty: KAFKA_ERROR.NON_EMPTY_GROUP,
+  denied: KAFKA_ERROR.GROUP_AUTHORIZATION_FAILED,
+};
+
+export function codeOfRefusal({ refusal }: Refusal): number {
+  return REFUSAL_CODES[refusal];
+}
+
+export type KafkaOperation = keyof typeof HANDLED;
+
+export function codeOf(error: BellwetherError, operation: KafkaOperation): number {
+  const code = special(error, operation) ?? CODES[error.reason] ?? KAFKA_ERROR.UNKNOWN_SERVER_ERROR;
+  const handled: readonly number[] | undefined = HANDLED[operation];
+  return handled === undefined || handled.includes(code) ? code : (handled.at(-1) ?? code);
+}
+
+/** What is wrong with a request, by the field that is: the first part of its name. */
+const FIELD_CODES: Readonly<Record<string, number>> = {
+  topic: KAFKA_ERROR.INVALID_TOPIC_EXCEPTION,
+  partitions: KAFKA_ERROR.INVALID_PARTITIONS,
+  replication_factor: KAFKA_ERROR.INVALID_REPLICATION_FACTOR,
+  replicas: KAFKA_ERROR.INVALID_REPLICA_ASSIGNMENT,
+  config: KAFKA_ERROR.INVALID_CONFIG,
+  group: KAFKA_ERROR.INVALID_GROUP_ID,
+  note: KAFKA_ERROR.OFFSET_METADATA_TOO_LARGE,
+  set: KAFKA_ERROR.INVALID_CONFIG,
+};
+
+/** By what the missing right is on. */
+const DENIED: Readonly<Record<string, number>> = {
+  topic: KAFKA_ERROR.TOPIC_AUTHORIZATION_FAILED,
+  group: KAFKA_ERROR.GROUP_AUTHORIZATION_FAILED,
+};
+
+function special({ reason, metadata }: BellwetherError, operation: KafkaOperation): number | undefined {
+  if (reason === 'INVALID_REQUEST') return FIELD_CODES[metadata['field']?.split('.')[0] ?? ''];
+  if (reason === 'PERMISSION_DENIED' || reason === 'UNAUTHENTICATED') {
+    const isOfCluster = operation === 'initProducerId';
+    return (
+      (isOfCluster ? undefined : DENIED[metadata['on'] ?? '']) ?? KAFKA_ERROR.CLUSTER_AUTHORIZATION_FAILED
+    );
+  }
+  if (reason === 'FENCED_TERM') {
+    const isAhead = Number(metadata['expected_term']) > Number(metadata['term']);
+    return isAhead ? KAFKA_ERROR.UNKNOWN_LEADER_EPOCH : KAFKA_ERROR.FENCED_LEADER_EPOCH;
+  }
+  // A wrong checksum may be the network's; a batch that is wrong in itself would be sent again for minutes.
+  if (reason === 'CORRUPT_RECORD_BATCH')
+    return metadata['crc'] === undefined ? KAFKA_ERROR.INVALID_RECORD : KAFKA_ERROR.CORRUPT_MESSAGE;
+  if (reason === 'UNSUPPORTED_RECORD_BATCH' && metadata['compression'] !== undefined)
+    return KAFKA_ERROR.UNSUPPORTED_COMPRESSION_TYPE;
+  if (reason === 'FEATURE_LEVEL_TOO_LOW' && operation === 'produce')
+    return KAFKA_ERROR.NOT_LEADER_OR_FOLLOWER;
+  if (reason === 'NO_LEADER' && operation === 'listOffsets') return KAFKA_ERROR.LEADER_NOT_AVAILABLE;
+  return undefined;
+}

@@ -1,0 +1,110 @@
+/** The consumer groups of a broker: those that it coordinates, and those that have committed in partitions which it leads. */
+
+import type { Broker } from '../../broker/broker.js';
+import { GROUPS_TOPIC } from '../../groups/groups-topic.js';
+import type { GroupState } from '../../groups/membership.js';
+import { checkInt } from '../call/fields.js';
+import { homeAt } from './group-home.js';
+import type { Call } from '../call/operation.js';
+
+export interface ListGroupsRequest {
+  readonly pageSize?: number | undefined;
+  /** The name of the last group of the page before; empty for the first. */
+  readonly pageToken: string;
+}
+
+/** All but the name is of this broker alone. */
+export interface GroupSummary {
+  readonly group: string;
+  /** Undefined where another broker coordinates the group. */
+  readonly state: GroupState | undefined;
+  readonly memberCount: number;
+  readonly partitionCount: number;
+  /** Committed records that the group has not read yet; deleted ones do not count. */
+  readonly lag: number;
+  readonly committedAtMs: number;
+}
+
+export interface GroupPage {
+  readonly groups: readonly GroupSummary[];
+  readonly nextPageToken: string;
+}
+
+const NOTHING = { state: undefined, memberCount: 0, partitionCount: 0, lag: 0, committedAtMs: 0 };
+
+/** Groups of one page at most. */
+const PAGE_SIZE_MAX = 1_000;
+
+/** Entries that are looked at in one turn of the event loop. */
+const ENTRIES_A_TURN = 20_000;
+
+export async function listGroups(
+  broker: Broker,
+  { pageSize = PAGE_SIZE_MAX, pageToken }: ListGroupsRequest,
+  { access }: Call,
+): Promise<GroupPage> {
+  checkInt('page_size', pageSize, 1, PAGE_SIZE_MAX);
+  const page = new Page(pageToken, pageSize);
+  let looked = 0;
+  for (const { group, topic } of broker.cluster.state.byGroup.values()) {
+    const replica = broker.replica(group);
+    if (replica?.leads !== true) continue;
+    const home = topic === GROUPS_TOPIC ? homeAt(broker, group) : undefined;
+    for (const [name, { committedAtMs, offset }] of replica.log.consumerGroups) {
+      if (topic === GROUPS_TOPIC && home === undefined) break;
+      const { state = 'Empty', memberCount = 0 } = home?.groups.get(name) ?? {};
+      const lag = replica.log.countFrom(offset);
+      const found = home ? { state, memberCount } : { partitionCount: 1, lag, committedAtMs };
+      if (access.may('describeGroup', name)) page.add({ ...NOTHING, group: name, ...found });
+      looked += 1;
+      if (looked % ENTRIES_A_TURN !== 0) continue;
+      await new Promise<void>((resolve) => {
+        broker.clock.defer(resolve);
+      });
+    }
+  }
+  return page.take();
+}
+
+/** The first groups behind a name, of which no more are kept than needed. */
+class Page {
+  readonly #after: string;
+  readonly #size: number;
+  readonly #groups = new Map<string, GroupSummary>();
+  /** Groups behind this one are on a later page. */
+  #last: string | undefined;
+
+  constructor(after: string, size: number) {
+    this.#after = after;
+    this.#size = size;
+  }
+
+  add(summary: GroupSummary): void {
+    const { group } = summary;
+    if (group <= this.#after || (this.#last !== undefined && group > this.#last)) return;
+    const known = this.#groups.get(group) ?? NOTHING;
+    this.#groups.set(group, {
+      group,
+      state: known.state ?? summary.state,
+      memberCount: known.memberCount + summary.memberCount,
+      partitionCount: known.partitionCount + summary.partitionCount,
+      lag: known.lag + summary.lag,
+      committedAtMs: Math.max(known.committedAtMs, summary.committedAtMs),
+    });
+    if (this.#groups.size > 2 * this.#size + 2) this.#shrink();
+  }
+
+  take(): GroupPage {
+    this.#shrink();
+    const groups = [...this.#groups.values()].sort((a, b) => (a.group < b.group ? -1 : 1));
+    const page = groups.slice(0, this.#size);
+    return { groups: page, nextPageToken: groups.length > page.length ? (page.at(-1)?.group ?? '') : '' };
+  }
+
+  /** One more than the page has, which says that there is a next one. */
+  #shrink(): void {
+    const names = [...this.#groups.keys()].sort();
+    this.#last = names[this.#size] ?? this.#last;
+    for (const name of names.slice(this.#size + 1)) this.#groups.delete(name);
+  }
+}

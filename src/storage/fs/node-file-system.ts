@@ -1,0 +1,300 @@
+/** The real disk: `FileSystem` on node:fs. */
+import * as fs from 'node:fs';
+import { resolve as absolute } from 'node:path';
+import { invariant } from '../../base/invariant.js';
+import {
+  type FileSystem,
+  parentDirectory,
+  readFully,
+  readFullySync,
+  replaceFile,
+  type StorageFile,
+  unwritten,
+} from './file-system.js';
+import { ReadFiles } from './read-files.js';
+
+/** Bounds how many things are under way at a time; the others wait, first come first served. */
+class Turns {
+  readonly #max: number;
+  #taken = 0;
+  readonly #waiting: (() => void)[] = [];
+
+  constructor(max: number) {
+    this.#max = max;
+  }
+
+  async take<T>(act: () => Promise<T>): Promise<T> {
+    if (this.#taken < this.#max) this.#taken += 1;
+    // A call that ends gives its turn to the first that waits.
+    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    try {
+      return await act();
+    } finally {
+      const next = this.#waiting.shift();
+      if (next === undefined) this.#taken -= 1;
+      else next();
+    }
+  }
+}
+
+/** Buffers in one writev; Linux and macOS refuse more (IOV_MAX). */
+const WRITEV_BUFFERS_MAX = 1024;
+
+/**
+ * Reads of old records at a time, in this process: all file operations share the four threads of libuv, and a write of the
+ * journal must not wait behind every reader. libuv itself gives slow work half of the threads.
+ */
+const READS_AT_ONCE_MAX = 2;
+const reads = new Turns(READS_AT_ONCE_MAX);
+
+/**
+ * Where a write with O_DSYNC is on the disk when it returns. Not on macOS: there it may stay in the cache of the drive, which
+ * only F_FULLFSYNC empties, and that is what libuv makes of an fsync and an fdatasync (libuv#1124). Windows has no O_DSYNC.
+ */
+const SYNCING_WRITES: ReadonlySet<NodeJS.Platform> = new Set(['linux']);
+
+type Callback<T> = (error: NodeJS.ErrnoException | null, value: T) => void;
+
+function promised<T>(start: (callback: Callback<T>) => void): Promise<T> {
+  return new Promise((resolve, reject) => {
+    start((error, value) => {
+      if (error === null) resolve(value);
+      else reject(error);
+    });
+  });
+}
+
+/** Raw descriptors and callbacks: the promises of FileHandle cost several times more a call. */
+class NodeStorageFile implements StorageFile {
+  readonly #path: string;
+  readonly #fd: number;
+  readonly #platform: NodeJS.Platform;
+  /** Of the same file, with O_DSYNC; opened when it is first needed. */
+  #syncedFd: number | undefined;
+  #callsUnderWay = 0;
+  #closed = false;
+  #onIdle: (() => void) | undefined;
+
+  constructor(path: string, fd: number, platform: NodeJS.Platform) {
+    this.#path = path;
+    this.#fd = fd;
+    this.#platform = platform;
+  }
+
+  write(buffers: readonly Uint8Array[], position: number): Promise<void> {
+    return this.#write(this.#fd, buffers, position);
+  }
+
+  async writeSynced(buffers: readonly Uint8Array[], position: number): Promise<void> {
+    if (!SYNCING_WRITES.has(this.#platform)) {
+      await this.#write(this.#fd, buffers, position);
+      return this.sync();
+    }
+    this.#syncedFd ??= await this.#openSynced();
+    await this.#write(this.#syncedFd, buffers, position);
+  }
+
+  async #write(fd: number, buffers: readonly Uint8Array[], position: number): Promise<void> {
+    let at = position;
+    for (let start = 0; start < buffers.length; start += WRITEV_BUFFERS_MAX) {
+      let rest = buffers.slice(start, start + WRITEV_BUFFERS_MAX);
+      while (rest.length > 0) {
+        const chunk = rest;
+        const from = at;
+        const written = await this.#call<number>((done) => {
+          fs.writev(fd, chunk, from, done);
+        });
+        at += written;
+        rest = unwritten(chunk, written);
+      }
+    }
+  }
+
+  sync(): Promise<void> {
+    return this.#call((done) => {
+      fs.fdatasync(this.#fd, done);
+    });
+  }
+
+  read(into: Uint8Array, position: number): Promise<number> {
+    return reads.take(() => this.readNow(into, position));
+  }
+
+  /** For whoever has its turn already. */
+  readNow(into: Uint8Array, position: number): Promise<number> {
+    return this.#call((done) => {
+      fs.read(this.#fd, into, 0, into.length, position, done);
+    });
+  }
+
+  readSync(into: Uint8Array, position: number): number {
+    invariant(!this.#closed, 'a closed file is not used');
+    return fs.readSync(this.#fd, into, 0, into.length, position);
+  }
+
+  async size(): Promise<number> {
+    const stats = await this.#call<fs.Stats>((done) => {
+      fs.fstat(this.#fd, done);
+    });
+    return stats.size;
+  }
+
+  truncate(sizeBytes: number): Promise<void> {
+    return this.#call((done) => {
+      fs.ftruncate(this.#fd, sizeBytes, done);
+    });
+  }
+
+  /** A descriptor closed under a call could be reused, and the call then reach another file. */
+  async close(): Promise<void> {
+    invariant(!this.#closed, 'a file is closed once');
+    this.#closed = true;
+    if (this.#callsUnderWay > 0) {
+      await new Promise<void>((resolve) => {
+        this.#onIdle = resolve;
+      });
+    }
+    for (const fd of [this.#fd, this.#syncedFd]) {
+      if (fd === undefined) continue;
+      const closing: Promise<void> = promised((done) => {
+        fs.close(fd, done);
+      });
+      await closing;
+    }
+  }
+
+  #openSynced(): Promise<number> {
+    return this.#call((done) => {
+      fs.open(this.#path, fs.constants.O_RDWR | fs.constants.O_DSYNC, done);
+    });
+  }
+
+  #call<T>(start: (callback: Callback<T>) => void): Promise<T> {
+    invariant(!this.#closed, 'a closed file is not used');
+    this.#callsUnderWay += 1;
+    return promised<T>((settle) => {
+      start((error, value) => {
+        this.#callsUnderWay -= 1;
+        if (this.#callsUnderWay === 0) this.#onIdle?.();
+        settle(error, value);
+      });
+    });
+  }
+}
+
+function isMissing(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && error.code === 'ENOENT';
+}
+
+async function opened(
+  path: string,
+  flags: number,
+  platform: NodeJS.Platform = process.platform,
+): Promise<NodeStorageFile> {
+  const fd = await promised<number>((done) => {
+    fs.open(path, flags, 0o644, done);
+  });
+  return new NodeStorageFile(path, fd, platform);
+}
+
+class NodeFileSystem implements FileSystem {
+  readonly #platform: NodeJS.Platform;
+  readonly #readFiles = new ReadFiles((path) => opened(path, fs.constants.O_RDONLY));
+
+  constructor(platform: NodeJS.Platform) {
+    this.#platform = platform;
+  }
+
+  open(path: string, { create }: { readonly create: boolean }): Promise<StorageFile> {
+    return opened(path, fs.constants.O_RDWR | (create ? fs.constants.O_CREAT : 0), this.#platform);
+  }
+
+  async freeBytes(directory: string): Promise<number> {
+    const { bavail, bsize } = await promised<fs.StatsFs>((done) => {
+      fs.statfs(directory, done);
+    });
+    return bavail * bsize;
+  }
+
+  list(directory: string): Promise<string[]> {
+    return promised((done) => {
+      fs.readdir(directory, done);
+    });
+  }
+
+  async makeDirectory(directory: string): Promise<void> {
+    const path = absolute(directory);
+    const first = await fs.promises.mkdir(path, { recursive: true });
+    if (first === undefined) return;
+    // Each new folder is an entry of the one above it, which must be synced too.
+    for (let made = path; made.length >= first.length; made = parentDirectory(made)) {
+      await this.syncDirectory(parentDirectory(made));
+    }
+  }
+
+  rename(from: string, to: string): Promise<void> {
+    for (const path of [from, to]) this.#readFiles.forget(path);
+    return fs.promises.rename(from, to);
+  }
+
+  link(path: string, name: string): Promise<void> {
+    return fs.promises.link(path, name);
+  }
+
+  remove(path: string): Promise<void> {
+    this.#readFiles.forget(path);
+    return fs.promises.unlink(path);
+  }
+
+  removeDirectory(directory: string): Promise<void> {
+    return fs.promises.rmdir(directory);
+  }
+
+  readAt(path: string, into: Uint8Array, position: number): Promise<number> {
+    return reads.take(() =>
+      this.#readFiles.read(path, (file) =>
+        readFully({ read: (rest, at) => file.readNow(rest, at) }, into, position),
+      ),
+    );
+  }
+
+  readAtSync(path: string, into: Uint8Array, position: number): number {
+    const fd = fs.openSync(path, 'r');
+    try {
+      return readFullySync(
+        { readSync: (rest, at) => fs.readSync(fd, rest, 0, rest.length, at) },
+        into,
+        position,
+      );
+    } finally {
+      fs.closeSync(fd);
+    }
+  }
+
+  async syncDirectory(directory: string): Promise<void> {
+    const handle = await fs.promises.open(directory, 'r');
+    try {
+      await handle.sync();
+    } finally {
+      await handle.close();
+    }
+  }
+
+  async readFile(path: string): Promise<Uint8Array | undefined> {
+    try {
+      return await fs.promises.readFile(path);
+    } catch (error) {
+      if (isMissing(error)) return undefined;
+      throw error;
+    }
+  }
+
+  writeFileDurably(path: string, bytes: Uint8Array): Promise<void> {
+    return replaceFile(this, path, bytes);
+  }
+}
+
+/** The file system of this machine. @param platform That by whose rules writes are made durable. */
+export function createNodeFileSystem(platform: NodeJS.Platform = process.platform): FileSystem {
+  return new NodeFileSystem(platform);
+}

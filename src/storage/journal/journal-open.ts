@@ -1,0 +1,168 @@
+/** Opens what there is of a journal: the checkpoint, the segments it names, and the files from there on. */
+import { Ballast } from '../space/ballast.js';
+import { type CheckpointPlace, readCheckpoint } from '../segments/checkpoint.js';
+import { checkReach, readEndMark } from '../format/end-mark.js';
+import { EndMarker } from './end-marker.js';
+import { parentDirectory } from '../fs/file-system.js';
+import type { GroupLogContext } from '../raft-log/group-log-context.js';
+import { FILE_HEADER_BYTES, journalPath, listDrafts, listJournalFiles } from '../format/journal-file.js';
+import { findJournal, type FoundJournal } from './journal-recovery.js';
+import type { JournalOptions } from './journal-options.js';
+import type { JournalEnd, WriterOptions } from './journal-writer.js';
+import { indexPath, segmentPath } from '../format/segment.js';
+import { SegmentCopier } from '../segments/segment-copier.js';
+import { SpareFiles } from '../space/spare-files.js';
+import { attempt, endMissing, listNames, storageCorrupt } from '../fs/storage-errors.js';
+import type { StoredGroup } from '../segments/stored-group.js';
+import { Superseded } from '../segments/superseded.js';
+import { probeWritable } from '../fs/usable-directory.js';
+import { invariant } from '../../base/invariant.js';
+import { asLogIndex, type GroupId } from '../../raft/types.js';
+
+const MEBIBYTE = 1024 * 1024;
+const DEFAULT_FILE_BYTES = 64 * MEBIBYTE;
+/** With 4 MiB each sync costs the kernel twice as much, as the zeros share large folios. */
+const DEFAULT_PREALLOCATE_BYTES = MEBIBYTE;
+/** A file must hold its header, and positions in it, with a batch beyond `fileBytes`, are 32 bits. */
+const FILE_BYTES_MAX = 1024 * MEBIBYTE;
+/** With the last entry, which may overshoot, still within the 32 bits of a sample. */
+const SEGMENT_BYTES_MAX = 2048 * MEBIBYTE;
+
+export interface OpenedJournal extends Pick<FoundJournal, 'files' | 'groups'> {
+  readonly end: JournalEnd;
+  readonly marker: EndMarker;
+  readonly writerOptions: WriterOptions;
+  readonly place: CheckpointPlace;
+  /** As the checkpoint left it. */
+  readonly copier: SegmentCopier;
+  readonly superseded: Superseded;
+  readonly ballast: Ballast;
+}
+
+/**
+ * Looks at everything first. Only when all of it is whole, and of forms that this release knows, is anything changed.
+ *
+ * @throws As `Journal.open`.
+ */
+export async function openFiles(
+  options: JournalOptions,
+  context: GroupLogContext,
+  segmentBytes: (group: GroupId) => number | undefined,
+): Promise<OpenedJournal> {
+  const { fileSystem, directory, incarnation, timeWrite } = options;
+  const fileBytes = options.fileBytes ?? DEFAULT_FILE_BYTES;
+  const bytesMax = options.ballastBytes ?? 0;
+  const segmentBytesMax = options.segmentBytes ?? SEGMENT_BYTES_MAX;
+  const preallocateBytes = options.preallocateBytes ?? DEFAULT_PREALLOCATE_BYTES;
+  invariant(fileBytes > FILE_HEADER_BYTES && fileBytes <= FILE_BYTES_MAX, 'journal file size in bounds');
+  invariant(segmentBytesMax > 0 && segmentBytesMax <= SEGMENT_BYTES_MAX, 'segment size in bounds');
+  invariant(preallocateBytes > 0 && preallocateBytes <= fileBytes, 'preallocation step in bounds');
+  const spares = new SpareFiles(fileSystem, fileBytes);
+  const writerOptions = {
+    fileSystem,
+    directory,
+    incarnation,
+    fileBytes,
+    preallocateBytes,
+    spares,
+    timeWrite,
+  };
+  const segmentsDirectory = options.segmentsDirectory ?? `${parentDirectory(directory)}/segments`;
+  const place = { fileSystem, directory, segmentsDirectory, incarnation };
+  const checkpoint = await readCheckpoint(place, options.forms);
+  const groups = checkpoint?.groups ?? new Map<GroupId, StoredGroup>();
+  const leftovers = await findLeftovers(place, groups);
+  const found = await findJournal(writerOptions, context, checkpoint, options.forms);
+  const { files } = found;
+  const ballast = new Ballast({ fileSystem, path: `${parentDirectory(directory)}/ballast`, bytesMax });
+  let end: JournalEnd;
+  let marker: EndMarker;
+  try {
+    const mark = await readEndMark(place);
+    if (mark !== undefined) checkReach(directory, mark, found.reach);
+    raiseCommits(found, place);
+    await probeWritable(fileSystem, parentDirectory(directory));
+    end = await found.mend();
+    await leftovers.remove();
+    await removeEarlierFiles(place, checkpoint?.sequence ?? 1);
+    await ballast.open();
+    marker = await EndMarker.open(
+      { ...place, pause: options.markPause, onFailed: context.onReadFailed },
+      mark,
+      { sequence: end.file.sequence, sizeBytes: end.allocatedBytes, end: end.position },
+    );
+  } catch (error) {
+    for (const file of files) await file.storage.close();
+    throw error;
+  }
+  const superseded = new Superseded();
+  for (const [group, { log }] of found.groups) {
+    if (log.snapshot !== undefined) superseded.installed(group, log.snapshot.index);
+  }
+  const copier = new SegmentCopier(
+    { fileSystem, segmentsDirectory, incarnation, segmentBytesMax, segmentBytes, superseded },
+    groups,
+    checkpoint?.nextSegment ?? 1,
+  );
+  return { files, groups: found.groups, end, marker, writerOptions, place, copier, superseded, ballast };
+}
+
+/** What a state machine has taken in was committed, whatever the hint in the journal says. */
+function raiseCommits({ groups }: FoundJournal, { directory }: CheckpointPlace): void {
+  for (const [group, found] of groups) {
+    const { hardState, log, machine } = found;
+    if (machine === undefined || machine.index <= hardState.commit) continue;
+    if (machine.index > log.lastIndex) {
+      throw endMissing(directory, 0, `group ${String(group)} ends before what it had committed`);
+    }
+    groups.set(group, { ...found, hardState: { ...hardState, commit: asLogIndex(machine.index) } });
+  }
+}
+
+/**
+ * Finds the files of segments that the checkpoint does not name: of an attempt that was cut short, or those
+ * that were about to be removed.
+ *
+ * @throws STORAGE_CORRUPT when a file that it names is missing.
+ */
+async function findLeftovers(
+  place: CheckpointPlace,
+  groups: ReadonlyMap<GroupId, StoredGroup>,
+): Promise<{ remove(): Promise<void> }> {
+  const { fileSystem, segmentsDirectory } = place;
+  const named = new Set<string>();
+  for (const { log } of groups.values()) {
+    for (const one of log.segments) {
+      named.add(segmentPath(log.directory, one)).add(indexPath(log.directory, one));
+    }
+  }
+  const files: string[] = [];
+  const directories: string[] = [];
+  for (const name of await listNames(fileSystem, segmentsDirectory)) {
+    const directory = `${segmentsDirectory}/${name}`;
+    let isUsed = false;
+    for (const file of await listNames(fileSystem, directory)) {
+      const path = `${directory}/${file}`;
+      if (named.delete(path)) isUsed = true;
+      else files.push(path);
+    }
+    if (!isUsed) directories.push(directory);
+  }
+  for (const path of named) throw storageCorrupt(path, 0, 'the file is missing');
+  const remove = async (): Promise<void> => {
+    for (const path of files) await attempt('unlink', path, () => fileSystem.remove(path));
+    for (const path of directories) await attempt('rmdir', path, () => fileSystem.removeDirectory(path));
+  };
+  return { remove };
+}
+
+/** Removes files before the checkpoint, and those whose creation was cut short. */
+async function removeEarlierFiles(place: CheckpointPlace, first: number): Promise<void> {
+  const { fileSystem, directory } = place;
+  const sequences = await listJournalFiles(fileSystem, directory);
+  const earlier = sequences.filter((sequence) => sequence < first);
+  const paths = earlier.map((sequence) => journalPath(directory, sequence));
+  for (const path of [...paths, ...(await listDrafts(fileSystem, directory))]) {
+    await attempt('unlink', path, () => fileSystem.remove(path));
+  }
+}

@@ -1,0 +1,145 @@
+/** Rebuilds each group's hard state and log from the frames of the journal, in their order. */
+import { InvariantError } from '../../base/invariant.js';
+import {
+  asGroupId,
+  asLogIndex,
+  asTerm,
+  type EntryKind,
+  type GroupId,
+  type HardState,
+  INITIAL_HARD_STATE,
+} from '../../raft/types.js';
+import type { UnknownForm } from '../../raft/unknown-form.js';
+import { EntrySlot } from '../raft-log/entry-slot.js';
+import type { FormCheck } from '../format/form-check.js';
+import type { GroupLogContext } from '../raft-log/group-log-context.js';
+import { GroupLog } from '../raft-log/group-log.js';
+import type { JournalFile } from '../format/journal-file.js';
+import { FRAME_TYPE, type FrameHeader } from '../format/journal-frame.js';
+import { decodeSnapshotPayload, unknownSnapshotPayload } from '../format/snapshot-frame.js';
+import { ofAnotherRelease, storageCorrupt } from '../fs/storage-errors.js';
+import type { MachineState, StoredGroup } from '../segments/stored-group.js';
+
+/** What the journal holds for one group. */
+export interface RecoveredGroup {
+  readonly hardState: HardState;
+  readonly log: GroupLog;
+  /** What its state machine had come to at the last checkpoint. */
+  readonly machine?: MachineState | undefined;
+}
+
+const utf8 = new TextDecoder();
+
+export class JournalReplay {
+  readonly groups = new Map<GroupId, RecoveredGroup>();
+  readonly #context: GroupLogContext;
+  readonly #forms: FormCheck | undefined;
+
+  /** @param stored What the checkpoint says of the groups. */
+  constructor(context: GroupLogContext, stored: Iterable<StoredGroup> = [], forms?: FormCheck) {
+    this.#context = context;
+    this.#forms = forms;
+    for (const found of stored) {
+      const { group, hardState, machine } = found;
+      this.groups.set(group, { hardState, log: GroupLog.stored(found, context), machine });
+    }
+  }
+
+  /**
+   * Applies one good frame.
+   *
+   * @throws STORAGE_CORRUPT when it does not follow from the frames before: `Journal.submit` never writes
+   * such a one, so something is missing or of another journal.
+   * @throws DATA_DIRECTORY_UNUSABLE when what is in it has a form that this release does not know.
+   */
+  apply(file: JournalFile, header: Readonly<FrameHeader>, payload: Buffer, position: number): void {
+    const group = asGroupId(header.group);
+    const unknown = this.#unknownIn(group, header, payload);
+    if (unknown !== undefined) throw ofAnotherRelease(file.path, unknown);
+    if (header.type === FRAME_TYPE.DROP_GROUP) {
+      this.groups.delete(group);
+      return;
+    }
+    const before = this.groups.get(group) ?? {
+      hardState: INITIAL_HARD_STATE,
+      log: new GroupLog(group, this.#context),
+    };
+    const refuse = (what: string): never => {
+      throw storageCorrupt(file.path, position, `group ${group}: ${what}`);
+    };
+    if (header.type === FRAME_TYPE.HARD_STATE) {
+      const hardState = hardStateAfter(before, header, payload, refuse);
+      this.groups.set(group, { ...before, hardState });
+    } else if (header.type === FRAME_TYPE.SNAPSHOT) {
+      const hardState = applySnapshot(before, header, payload, refuse);
+      this.groups.set(group, { ...before, hardState });
+    } else {
+      checkEntry(before, header, refuse);
+      const { kind, index, term } = header;
+      const slot = EntrySlot.stored(asTerm(term), kind as EntryKind, payload.length, file, position);
+      try {
+        before.log.restore(asLogIndex(index), slot, payload);
+      } catch (error) {
+        if (!(error instanceof InvariantError)) throw error;
+        refuse(`entry ${index} is no membership: ${error.message}`);
+      }
+    }
+  }
+
+  #unknownIn(
+    group: GroupId,
+    { type, kind }: Readonly<FrameHeader>,
+    payload: Buffer,
+  ): UnknownForm | undefined {
+    if (type === FRAME_TYPE.ENTRY) return this.#forms?.entry(kind, payload);
+    return type === FRAME_TYPE.SNAPSHOT ? unknownSnapshotPayload(group, payload, this.#forms) : undefined;
+  }
+}
+
+type Refuse = (what: string) => never;
+
+function hardStateAfter(
+  { hardState, log }: RecoveredGroup,
+  header: Readonly<FrameHeader>,
+  payload: Buffer,
+  refuse: Refuse,
+): HardState {
+  const term = asTerm(header.term);
+  const commit = asLogIndex(header.index);
+  if (term < hardState.term) refuse(`the term falls from ${hardState.term} to ${term}`);
+  if (commit > log.lastIndex) refuse(`commit index ${commit} is beyond the last entry ${log.lastIndex}`);
+  if (commit < log.firstIndex - 1) refuse(`commit index ${commit} is before the snapshot of the log`);
+  return { term, votedFor: header.kind === 0 ? undefined : utf8.decode(payload), commit };
+}
+
+function checkEntry({ hardState, log }: RecoveredGroup, header: Readonly<FrameHeader>, refuse: Refuse): void {
+  const { index, term } = header;
+  if (index === 0 || index > log.lastIndex + 1) {
+    refuse(`entry ${index} follows entry ${log.lastIndex}`);
+  }
+  if (index <= hardState.commit) refuse(`entry ${index} replaces a committed one`);
+  if (term > hardState.term) refuse(`entry ${index} has a term above the group's ${hardState.term}`);
+  if (term < log.termAt(asLogIndex(index - 1))) refuse(`the term falls at entry ${index}`);
+}
+
+/** The same rule as when it was written: `GroupLog.install`. */
+function applySnapshot(
+  { hardState, log }: RecoveredGroup,
+  header: Readonly<FrameHeader>,
+  payload: Buffer,
+  refuse: Refuse,
+): HardState {
+  const term = asTerm(header.term);
+  const index = asLogIndex(header.index);
+  const parts = decodeSnapshotPayload(payload);
+  if (parts === undefined) return refuse(`the snapshot at ${index} is malformed`);
+  if (term > hardState.term) refuse(`the snapshot at ${index} has a term above the group's`);
+  const snapshot = { index, term, ...parts };
+  const objection = log.objectionTo(snapshot);
+  if (objection !== undefined) refuse(objection);
+  const replacedLog = log.restoreSnapshot(snapshot);
+  if (replacedLog && index <= hardState.commit) {
+    refuse(`the snapshot at ${index} replaces a committed entry`);
+  }
+  return { ...hardState, commit: asLogIndex(Math.max(hardState.commit, index)) };
+}

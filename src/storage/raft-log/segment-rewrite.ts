@@ -1,0 +1,147 @@
+/**
+ * Writes a segment that takes the place of others: with those of their entries that are to stay, or with what other replicas
+ * have.
+ *
+ * It is durable before it takes their place, and their files go with the next checkpoint, which names it instead. So a crash at
+ * any point leaves either them or it.
+ */
+import type { SegmentAccess } from './cold-entries.js';
+import type { FileSystem } from '../fs/file-system.js';
+import {
+  type Cleaned,
+  encodeSample,
+  indexPath,
+  SAMPLE_SPACING_BYTES,
+  type Segment,
+  segmentPath,
+} from '../format/segment.js';
+import { segmentFrame } from '../segments/segment-frame.js';
+import { ifThere } from '../segments/segment-files.js';
+import { attempt } from '../fs/storage-errors.js';
+import { maxTimestampOf, nextOffsetOf } from '../segments/stored-group.js';
+import type { StoredLog } from '../segments/stored-log.js';
+import { invariant } from '../../base/invariant.js';
+import type { Entry } from '../../raft/types.js';
+
+/** Written, and synced, at a time: each sync holds up those of the journal. */
+const PIECE_BYTES = 1_048_576;
+/** The same of the index: some segments need no more. */
+const PIECE_SAMPLES = 16_384;
+
+export class SegmentRewrite {
+  readonly #access: SegmentAccess;
+  readonly #stored: StoredLog;
+  readonly #old: readonly Segment[];
+  readonly #segment: Segment;
+  #frames: Buffer[] = [];
+  #samples: Buffer[] = [];
+  #bufferedBytes = 0;
+  #unsampledBytes = SAMPLE_SPACING_BYTES;
+  /** Offset at which the records go on; 0 before the first. */
+  #nextOffset = 0;
+
+  constructor(access: SegmentAccess, stored: StoredLog, old: readonly Segment[]) {
+    const [first] = old;
+    const last = old.at(-1);
+    invariant(first !== undefined && last !== undefined, 'a segment takes the place of others');
+    this.#access = access;
+    this.#stored = stored;
+    this.#old = old;
+    this.#segment = {
+      number: access.keeper().begin(stored),
+      first: first.first,
+      last: last.last,
+      bytes: 0,
+      indexBytes: 0,
+      maxTimestampMs: -1,
+      isRemoved: false,
+    };
+  }
+
+  /** Takes an entry that stays, behind those before. @throws STORAGE_FAILED */
+  async add(entry: Entry): Promise<void> {
+    const { index, kind } = entry;
+    const payload = Buffer.from(entry.payload.buffer, entry.payload.byteOffset, entry.payload.byteLength);
+    const segment = this.#segment;
+    const frame = segmentFrame(entry, this.#stored);
+    const next = nextOffsetOf(kind, payload);
+    if (this.#unsampledBytes >= SAMPLE_SPACING_BYTES) {
+      const position = segment.bytes + this.#bufferedBytes;
+      const offset = next === undefined ? this.#nextOffset : Number(payload.readBigUInt64BE(0));
+      const sample = { index, position, offset, maxTimestampMs: segment.maxTimestampMs };
+      this.#samples.push(encodeSample(sample, this.#stored.seed));
+      this.#unsampledBytes = 0;
+    }
+    this.#nextOffset = next ?? this.#nextOffset;
+    segment.maxTimestampMs = Math.max(segment.maxTimestampMs, maxTimestampOf(kind, payload));
+    this.#frames.push(frame);
+    this.#bufferedBytes += frame.length;
+    this.#unsampledBytes += frame.length;
+    if (this.#bufferedBytes >= PIECE_BYTES) await this.#flush();
+  }
+
+  /**
+   * Takes the place of the old segments. False when one of them is gone, or was cut, since: then nothing has changed.
+   *
+   * @throws STORAGE_FAILED
+   */
+  async finish(cleaned: Cleaned): Promise<boolean> {
+    const { fileSystem, samples, keeper } = this.#access;
+    const { directory } = this.#stored;
+    await this.#flush();
+    await this.#flushSamples();
+    await attempt('fsync', directory, () => fileSystem.syncDirectory(directory));
+    const isReplaced = await keeper().replace(this.#stored, this.#old, { ...this.#segment, cleaned });
+    if (!isReplaced) return false;
+    for (const segment of this.#old) samples.forget(segment);
+    keeper().end(this.#segment.number);
+    return true;
+  }
+
+  /** Removes what was written. To be called when `finish` is not, or has not succeeded. */
+  async abandon(): Promise<void> {
+    const { fileSystem, keeper } = this.#access;
+    const { directory } = this.#stored;
+    try {
+      for (const path of [segmentPath(directory, this.#segment), indexPath(directory, this.#segment)]) {
+        await ifThere(() => fileSystem.remove(path), path);
+      }
+    } finally {
+      keeper().end(this.#segment.number);
+    }
+  }
+
+  async #flush(): Promise<void> {
+    const segment = this.#segment;
+    const path = segmentPath(this.#stored.directory, segment);
+    await appendTo(this.#access.fileSystem, path, this.#frames, segment.bytes);
+    segment.bytes += this.#bufferedBytes;
+    this.#frames = [];
+    this.#bufferedBytes = 0;
+    if (this.#samples.length >= PIECE_SAMPLES) await this.#flushSamples();
+  }
+
+  async #flushSamples(): Promise<void> {
+    const segment = this.#segment;
+    const samples = Buffer.concat(this.#samples);
+    const path = indexPath(this.#stored.directory, segment);
+    await appendTo(this.#access.fileSystem, path, [samples], segment.indexBytes);
+    segment.indexBytes += samples.length;
+    this.#samples = [];
+  }
+}
+
+async function appendTo(
+  fileSystem: FileSystem,
+  path: string,
+  buffers: readonly Buffer[],
+  position: number,
+): Promise<void> {
+  const file = await attempt('open', path, () => fileSystem.open(path, { create: true }));
+  try {
+    await attempt('write', path, () => file.write(buffers, position));
+    await attempt('fdatasync', path, () => file.sync());
+  } finally {
+    await attempt('close', path, () => file.close());
+  }
+}

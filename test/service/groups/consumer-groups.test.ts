@@ -1,0 +1,82 @@
+/** Consumer groups are bounded, and can be deleted: by name, or by what their topic keeps. */
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { LIMITS } from '../../../src/broker/base/limits.js';
+import { PartitionLog } from '../../../src/log/partition-log.js';
+import { MiniCluster } from '../../broker/mini-cluster.js';
+import { rejection } from '../../broker/outcomes.js';
+import { ask } from '../tester.js';
+
+const TIMEOUT_MS = 5_000;
+const REF = { topic: 't', partition: 0 };
+
+let cluster: MiniCluster;
+
+beforeEach(async () => {
+  cluster = await MiniCluster.start();
+  await cluster.createTopic('n1', { topic: 't', replicationFactor: 3 });
+  await cluster.elected('t');
+  await cluster.until(() => cluster.members.every(({ broker }) => broker.cluster.state.featureLevel === 2));
+});
+
+afterEach(() => {
+  cluster.close();
+});
+
+function commit(group: string, via = 'n2') {
+  return cluster.answer(
+    ask(cluster.at(via).broker, TIMEOUT_MS).commitOffsets({ group, offsets: [{ ...REF, offset: 0 }] }),
+  );
+}
+
+async function isStored(group: string, via = 'n3'): Promise<boolean> {
+  const [found] = await cluster.answer(
+    ask(cluster.at(via).broker, TIMEOUT_MS).fetchOffsets({ group, partitions: [REF] }),
+  );
+  return found !== undefined;
+}
+
+const bytes = () =>
+  cluster.members.map(({ broker }) => broker.replica(cluster.group('t'))?.log.consumerGroupBytes);
+
+it('one is deleted on every replica, generation and all, and after a restart it is still gone', async () => {
+  const broker = () => cluster.at('n2').broker;
+  const offsets = [{ ...REF, offset: 0 }];
+  await cluster.answer(
+    ask(broker(), TIMEOUT_MS).commitOffsets({ group: 'gone', offsets, ...{ generation: 7, claim: false } }),
+  );
+  await commit('stays');
+  await cluster.answer(ask(broker(), TIMEOUT_MS).deleteOffsets({ group: 'gone', partitions: [REF] }));
+  await cluster.run(500);
+  expect([await isStored('gone'), await isStored('stays')]).toEqual([false, true]);
+  expect(new Set(bytes()).size).toBe(1);
+  for (const id of cluster.ids) await cluster.restart(id);
+  await cluster.elected('t');
+  expect([await isStored('gone'), await isStored('stays')]).toEqual([false, true]);
+  // A group of that name that counts no generations is another one.
+  await commit('gone');
+});
+
+it('a new one is refused where there are too many; those that are there go on', async () => {
+  await commit('first');
+  vi.spyOn(PartitionLog.prototype, 'consumerGroupBytes', 'get').mockReturnValue(LIMITS.consumerGroupBytesMax);
+  onTestFinished(() => void vi.restoreAllMocks());
+  for (const via of cluster.ids) {
+    expect(await rejection(commit('second', via))).toMatchObject({ reason: 'TOO_MANY_CONSUMER_GROUPS' });
+  }
+  await commit('first');
+});
+
+it('those that commit nothing for long are deleted where the topic says so', async () => {
+  await commit('quiet');
+  await cluster.run(2 * LIMITS.retentionCheckMs);
+  expect(await isStored('quiet')).toBe(true);
+  const set = { offsets_retention_ms: LIMITS.retentionCheckMs };
+  await cluster.answer(
+    ask(cluster.at('n2').broker, TIMEOUT_MS).alterTopicConfig({ topic: 't', ...{ set, reset: [] } }),
+  );
+  await commit('busy');
+  await cluster.run(LIMITS.retentionCheckMs - 1_000);
+  await commit('busy');
+  await cluster.run(2_000);
+  expect([await isStored('quiet'), await isStored('busy')]).toEqual([false, true]);
+});
