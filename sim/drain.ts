@@ -1,8 +1,8 @@
 /** A broker of the simulated cluster is told to stop, as by SIGTERM: it hands over first, and then ends. */
 
-import { LIMITS } from '../src/broker/base/limits.js';
 import type { Machine } from './machine.js';
 import type { World } from './world.js';
+import { DRAIN_MS_MAX } from '../src/server/start-broker.js';
 
 /**
  * Tells the machine's broker to stop; `ended` runs once it has. What kills it meanwhile cuts that off.
@@ -15,7 +15,7 @@ export function drain(world: World, machine: Machine, ended: () => void): boolea
   if (process?.state !== 'running' || process.failure !== undefined) return false;
   if (handOver === undefined || handOver.hasBegun) return false;
   world.trace.line(() => `FAULT ${id} is told to stop`);
-  handOver.run(LIMITS.drainMsMax).then(
+  handOver.run(DRAIN_MS_MAX).then(
     (kept) => {
       if (machine.process !== process || process.failure !== undefined) return;
       world.trace.line(() => `FAULT ${id} stops, and leads ${kept.length === 0 ? 'nothing' : kept.join()}`);

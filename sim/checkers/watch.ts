@@ -13,6 +13,8 @@ import type { Observer } from './observer.js';
 import type { ReplicaView } from './replica-view.js';
 import { disksThatCount } from './synced-disks.js';
 import { holds } from './violation.js';
+import { HEARTBEAT_INTERVAL_MS } from '../../src/broker/peers/liveness.js';
+import { DISK_STALL_MS } from '../../src/broker/health/disk-watch.js';
 
 /** Pause between two looks, in simulated time. */
 export const WATCH_MS = 50;
@@ -21,7 +23,7 @@ const TRANSFER_MS_MAX = DEFAULT_RAFT_TUNING.transferCatchUpMs + LIMITS.maxBlockM
 /** L5: twice what it takes to miss a quorum and to give it up. */
 const ALONE_MS_MAX = 2 * (LIMITS.heartbeatTimeoutMsMax + DEFAULT_RAFT_TUNING.checkQuorumMs);
 /** L5: what a write may wait, a beat until that is seen, and a pass until it is acted on. */
-const STALLED_MS_MAX = LIMITS.diskStallMs + 2 * LIMITS.heartbeatIntervalMs;
+const STALLED_MS_MAX = DISK_STALL_MS + 2 * HEARTBEAT_INTERVAL_MS;
 /** Looks are apart, and a slow clock stretches every bound. */
 const SLACK = 1.3;
 

@@ -12,9 +12,21 @@ import { GROUPS_TOPIC } from '../groups/groups-topic.js';
 import { OTHERS, OWN_SERIES_MAX } from '../metrics/topic-traffic.js';
 import type { Broker } from './broker.js';
 import { CLUSTER_GROUP } from './metadata/cluster-host.js';
-import { LIMITS } from './base/limits.js';
 import type { PartitionHost } from './partition/partition-host.js';
 import type { UnreadyReason } from './health/readiness.js';
+
+/** Partitions and committed offsets that the census looks at in one turn, and the pause before the next one. */
+const CENSUS_LOOKS_MAX = 512;
+/** Partitions and committed offsets that the census looks at in one turn, and the pause before the next one. */
+const CENSUS_TURN_MS = 20;
+/** Pause between two rounds of it, and while a broker that has started waits for its replicas to catch up. */
+export const CENSUS_PAUSE_MS = 2_000;
+/** Pause between two rounds of it, and while a broker that has started waits for its replicas to catch up. */
+const CENSUS_EARLY_PAUSE_MS = 100;
+/** How long a broker that has started may wait for them before it counts as ready all the same. */
+const CATCH_UP_MS_MAX = 600_000;
+/** Pairs of consumer group and topic whose lag is kept apart. */
+const LAGS_MAX = 10_000;
 
 /** What this broker keeps of a topic. */
 export interface TopicBytes {
@@ -69,7 +81,7 @@ class Sums {
     const key = `${lag.group}\0${lag.topic}`;
     const known = this.#lags.get(key);
     if (known !== undefined) addTo(known, lag);
-    else if (this.#lags.size < LIMITS.lagsMax) this.#lags.set(key, lag);
+    else if (this.#lags.size < LAGS_MAX) this.#lags.set(key, lag);
     else this.#drop(lag);
   }
 
@@ -108,7 +120,7 @@ export class Census {
   #cancel: (() => void) | undefined;
 
   /** @param catchUpMsMax How long it waits after a start until the replicas of this broker have caught up. */
-  constructor(broker: Broker, catchUpMsMax: number = LIMITS.catchUpMsMax) {
+  constructor(broker: Broker, catchUpMsMax: number = CATCH_UP_MS_MAX) {
     this.#broker = broker;
     this.#catchUpMsMax = catchUpMsMax;
     this.#startedMs = broker.clock.monotonicMs();
@@ -145,18 +157,18 @@ export class Census {
 
   #arm(delayMs: number): void {
     this.#cancel = this.#broker.clock.schedule(delayMs, () => {
-      this.#arm(this.#turn() ? this.#pauseMs : LIMITS.censusTurnMs);
+      this.#arm(this.#turn() ? this.#pauseMs : CENSUS_TURN_MS);
     });
   }
 
   get #pauseMs(): number {
-    return this.#hasCaughtUp ? LIMITS.censusPauseMs : LIMITS.censusEarlyPauseMs;
+    return this.#hasCaughtUp ? CENSUS_PAUSE_MS : CENSUS_EARLY_PAUSE_MS;
   }
 
   /** True when the round is over. */
   #turn(): boolean {
     this.#round ??= this.#count();
-    for (let looks = 0; looks < LIMITS.censusLooksMax; looks++) {
+    for (let looks = 0; looks < CENSUS_LOOKS_MAX; looks++) {
       if (this.#round.next().done !== true) continue;
       this.#round = undefined;
       return true;

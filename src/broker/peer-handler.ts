@@ -32,6 +32,9 @@ import type {
   TransferRequest,
 } from './base/peer-port.js';
 
+/** Bytes of entries that one broker asks of another at a time to mend a segment, and how long that may take. */
+const REPAIR_BYTES_MAX = 1_048_576;
+
 const EMPTY = new Uint8Array(0);
 
 export class PeerHandler implements PeerEvents {
@@ -219,7 +222,7 @@ export class PeerHandler implements PeerEvents {
     this.#broker.checkServing();
     const host = this.#broker.group(group);
     if (host === undefined || from < host.log.firstIndex || from > host.appliedIndex) return [];
-    return host.log.readEntries(from, asLogIndex(host.appliedIndex + 1), LIMITS.repairBytesMax, false);
+    return host.log.readEntries(from, asLogIndex(host.appliedIndex + 1), REPAIR_BYTES_MAX, false);
   }
 
   cleaningRequested(group: GroupId): ReplicaCleaning {

@@ -20,6 +20,11 @@ import { PacedGroups } from './multiraft/paced-groups.js';
 import type { Scheduler } from './multiraft/scheduler.js';
 import type { Workload } from './base/workload.js';
 
+/** The same for idle ones that hear of a lost broker while others are in use: about a thousand a second. */
+const IDLE_GROUPS_PACE = { atOnceMax: 0, unsettledMax: 40, lookMs: 40, takeMs: 50, isGentle: true };
+/** A group is in use for this long after it was written to, and while a client waits for it. */
+const IN_USE_MS = 60_000;
+
 export interface GroupEventsContext {
   readonly clock: Clock;
   readonly table: LeaderTable;
@@ -56,7 +61,7 @@ export class RaftGroupEvents {
     const { clock, workload } = context;
     const paced = { clock, workload, look: (id: GroupId) => this.#tellInTurn(id), isSettled: () => true };
     this.#urgent = new PacedGroups(paced);
-    this.#idle = new PacedGroups({ ...paced, pace: LIMITS.idleGroupsPace });
+    this.#idle = new PacedGroups({ ...paced, pace: IDLE_GROUPS_PACE });
   }
 
   linkUp(peer: BrokerId): void {
@@ -123,7 +128,7 @@ export class RaftGroupEvents {
     const event: GroupEvent = { act, next: undefined };
     if (this.#newest !== undefined) this.#newest.next = event;
     this.#newest = event;
-    const sinceMs = clock.monotonicMs() - LIMITS.inUseMs;
+    const sinceMs = clock.monotonicMs() - IN_USE_MS;
     const inUse: GroupId[] = [];
     const idle: GroupId[] = [];
     for (const { id, writtenMs } of scheduler.groups.values()) {

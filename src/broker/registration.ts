@@ -10,6 +10,9 @@ import { MovedPeers } from './moved-peers.js';
 import { asDefect } from './base/errors.js';
 import { submitCommand } from './metadata/submit.js';
 
+/** How long a broker that registers waits to hear of a controller before it asks its peers, who may not hear it. */
+const CONTROLLER_WAIT_MS = 1_000;
+
 /**
  * Resolves with true once the broker stands in the metadata with its present address and disk, with
  * false when it was stopped or has failed before.
@@ -100,7 +103,7 @@ async function enter(broker: Broker): Promise<boolean> {
   while (broker.isServing) {
     let retryMs: number = LIMITS.registerRetryMs;
     try {
-      const controller = await broker.table.waitFor(CLUSTER_GROUP, LIMITS.controllerWaitMs, () => true);
+      const controller = await broker.table.waitFor(CLUSTER_GROUP, CONTROLLER_WAIT_MS, () => true);
       if (controller === undefined) {
         sayWaiting(broker);
         await enterUnheard(broker, command);
@@ -140,7 +143,7 @@ async function enterUnheard(broker: Broker, command: RegisterBroker): Promise<vo
   const request = { group: CLUSTER_GROUP, kind: ENTRY_KIND.CLUSTER_COMMAND, payload };
   const asked = peers.ids
     .filter((peer) => liveness.lastConfirmedMs(peer) === undefined)
-    .map((peer) => transport.submit(peer, request, LIMITS.controllerWaitMs));
+    .map((peer) => transport.submit(peer, request, CONTROLLER_WAIT_MS));
   // What becomes of those that are not the controller is no news.
   const answer = await Promise.any(asked).catch(() => undefined);
   if (answer !== undefined) checkResult(answer.result);

@@ -11,6 +11,9 @@ import { toServiceError, type WireError } from '../wire/status.js';
 import { checkRequest } from './bounded-request.js';
 import { callerOf, type CallerOptions, checkListener, type GrpcCaller } from './caller.js';
 
+/** How long before the caller's deadline a commit timeout is answered, so that the answer arrives. */
+const ANSWER_MARGIN_MS = 20;
+
 /**
  * The methods of a generated `XServer` type without its index signature, which would let a misspelt
  * method through.
@@ -108,7 +111,7 @@ async function invoke<Req, Res>(
 export function callTimeoutMs(remainingMs: number): number {
   if (remainingMs === Infinity) return LIMITS.defaultTimeoutMs;
   const leftMs = Math.max(0, remainingMs);
-  const marginMs = Math.min(LIMITS.answerMarginMs, leftMs / 10);
+  const marginMs = Math.min(ANSWER_MARGIN_MS, leftMs / 10);
   return Math.max(1, Math.min(leftMs, LIMITS.timeoutMsMax) - marginMs);
 }
 

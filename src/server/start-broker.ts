@@ -8,7 +8,6 @@ import { Broker } from '../broker/broker.js';
 import type { BrokerOptions } from '../broker/base/broker-options.js';
 import { systemClock } from '../broker/base/clock.js';
 import { hasFailed, isStopping } from '../broker/base/errors.js';
-import { LIMITS } from '../broker/base/limits.js';
 import type { OutsideAddresses } from '../broker/base/peer-port.js';
 import { PeerHandler } from '../broker/peer-handler.js';
 import { register } from '../broker/registration.js';
@@ -44,6 +43,9 @@ import { observe } from './observation.js';
 import { OutsideListeners } from './outside-listeners.js';
 import { securityWarnings } from './security-warnings.js';
 import { openStorage, type Storage, type StorageOptions } from './storage.js';
+
+/** Longest time that a broker which is told to stop spends on handing over what it leads. */
+export const DRAIN_MS_MAX = 2_000;
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
@@ -250,7 +252,7 @@ function assemble(
     const console = consoleOf({ ...addressed, broker, service, config });
     peers.server.onClose(observe({ ...addressed, broker, transport, journal: storage.journal, console }));
     const ready = takePart(broker, service, addressed);
-    const drain = async (): Promise<number> => (await broker.drain.run(LIMITS.drainMsMax)).length;
+    const drain = async (): Promise<number> => (await broker.drain.run(DRAIN_MS_MAX)).length;
     return { id, address, broker, ready, drain, links: transport, close };
   };
   return { broker, start };

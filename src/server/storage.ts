@@ -2,7 +2,6 @@
 
 import { randomUUID } from 'node:crypto';
 import { KNOWN_FORMS } from '../broker/base/known-forms.js';
-import { LIMITS } from '../broker/base/limits.js';
 import type { BrokerConfig } from './broker-config.js';
 import type { BrokerMetrics } from '../metrics/broker-metrics.js';
 import type { GroupId } from '../raft/types.js';
@@ -12,6 +11,9 @@ import type { RecoveredGroup } from '../storage/journal/journal-replay.js';
 import { Journal } from '../storage/journal/journal.js';
 import { createNodeFileSystem } from '../storage/fs/node-file-system.js';
 import type { Closers } from './listeners.js';
+
+/** Bytes kept in a file for when the disk is full; see ballast.ts. */
+const BALLAST_BYTES = 33_554_432;
 
 export interface StorageOptions {
   readonly config: Pick<BrokerConfig, 'data' | 'id' | 'cluster' | 'featureLevel'>;
@@ -64,7 +66,7 @@ export async function openStorage(
     directory: data.journalDirectory,
     incarnation: data.incarnation,
     forms: KNOWN_FORMS,
-    ballastBytes: LIMITS.ballastBytes,
+    ballastBytes: BALLAST_BYTES,
     timeWrite: (bytes) => {
       const startMs = performance.now();
       return () => {

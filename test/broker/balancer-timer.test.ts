@@ -1,9 +1,8 @@
 /** What the balance costs and when it acts: one leader, a clock moved by hand, a follower that is preferred. */
 
 import { beforeEach, expect, it } from 'vitest';
-import { Balancer } from '../../src/broker/leadership/balancer.js';
+import { BALANCE_RETRY_MS, Balancer } from '../../src/broker/leadership/balancer.js';
 import { LeaderTable } from '../../src/broker/base/leader-table.js';
-import { LIMITS } from '../../src/broker/base/limits.js';
 import { ClusterState } from '../../src/cluster/cluster-state.js';
 import { ENTRY_KIND } from '../../src/raft/types.js';
 import { Replica, VOTERS } from './replica.js';
@@ -121,10 +120,10 @@ it('a follower that lags behind, or was not level lately, waits until it is', ()
   expect(rig.moving).toBe(false);
   rig.announce('n1', 'n3');
   rig.ack('n2');
-  rig.pass(LIMITS.balanceRetryMs);
+  rig.pass(BALANCE_RETRY_MS);
   expect(rig.moving).toBe(false);
   rig.announce('n1', 'n2', 'n3');
-  rig.pass(LIMITS.balanceRetryMs);
+  rig.pass(BALANCE_RETRY_MS);
   expect(rig.moving).toBe(true);
 });
 

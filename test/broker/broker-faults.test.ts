@@ -7,10 +7,12 @@ import { append, entry, voteRequest } from '../raft/make.js';
 import { MiniCluster } from './mini-cluster.js';
 import { rejection, Watched } from './outcomes.js';
 import { ask } from '../service/tester.js';
+import { HEARTBEAT_INTERVAL_MS } from '../../src/broker/peers/liveness.js';
+import { HEARTBEAT_TIMEOUT_MS_MIN } from '../../src/broker/peers/adaptive-timeout.js';
 
 /** A silence is noticed, and a leader without a quorum steps down, within this. */
 const STEP_DOWN_MS =
-  LIMITS.heartbeatTimeoutMsMax + 2 * LIMITS.heartbeatIntervalMs + DEFAULT_RAFT_TUNING.checkQuorumMs;
+  LIMITS.heartbeatTimeoutMsMax + 2 * HEARTBEAT_INTERVAL_MS + DEFAULT_RAFT_TUNING.checkQuorumMs;
 
 let cluster: MiniCluster;
 
@@ -48,7 +50,7 @@ describe('a cut network', () => {
     }
     await cluster.elected('orders', 0, ['n1']);
     const tookMs = cluster.clock.monotonicMs() - startMs;
-    expect(tookMs).toBeGreaterThan(LIMITS.heartbeatTimeoutMsMin - LIMITS.heartbeatIntervalMs);
+    expect(tookMs).toBeGreaterThan(HEARTBEAT_TIMEOUT_MS_MIN - HEARTBEAT_INTERVAL_MS);
     expect(tookMs).toBeLessThan(LIMITS.heartbeatTimeoutMsMax + 100);
   });
 

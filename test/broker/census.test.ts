@@ -1,7 +1,6 @@
 /** What is counted of a cluster, and when a broker that has started counts as ready. */
 import { afterEach, describe, expect, it } from 'vitest';
-import { Census } from '../../src/broker/census.js';
-import { LIMITS } from '../../src/broker/base/limits.js';
+import { Census, CENSUS_PAUSE_MS } from '../../src/broker/census.js';
 import { ask } from '../service/tester.js';
 import { MiniCluster } from './mini-cluster.js';
 
@@ -17,7 +16,7 @@ function censusOf(id: string): Census {
   return census;
 }
 
-const ROUND_MS = LIMITS.censusPauseMs + 500;
+const ROUND_MS = CENSUS_PAUSE_MS + 500;
 
 describe('the census', () => {
   it('finds what a lost broker leaves behind', async () => {

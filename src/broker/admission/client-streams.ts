@@ -4,8 +4,14 @@ import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Clock } from '../base/clock.js';
 import { ConsumeRoom } from './consume-room.js';
 import { FetchRoom } from './fetch-room.js';
-import { LIMITS } from '../base/limits.js';
 import { LongAnswers } from './long-answers.js';
+
+/** Bytes of record batches that one broker has taken from clients and not answered; more are refused. */
+export const UNANSWERED_BYTES_MAX = 134_217_728;
+/** Produce streams, and consume streams, that one broker serves. */
+const PRODUCE_STREAMS_MAX = 1_000;
+/** Produce streams, and consume streams, that one broker serves. */
+const CONSUME_STREAMS_MAX = 1_000;
 
 /** A stream, as far as the end of its broker goes. */
 export interface ClientStream {
@@ -57,8 +63,8 @@ export class OpenStreams {
 }
 
 export class ClientStreams {
-  readonly produce = new OpenStreams('produce', LIMITS.produceStreamsMax);
-  readonly consume = new OpenStreams('consume', LIMITS.consumeStreamsMax);
+  readonly produce = new OpenStreams('produce', PRODUCE_STREAMS_MAX);
+  readonly consume = new OpenStreams('consume', CONSUME_STREAMS_MAX);
   readonly consumeRoom: ConsumeRoom;
   readonly fetchRoom: FetchRoom;
   readonly longAnswers: LongAnswers;
@@ -90,7 +96,7 @@ export class ClientStreams {
    */
   async whileHeld<T>(bytes: number, work: () => Promise<T>): Promise<T> {
     const total = this.unansweredBytes + bytes;
-    if (this.unansweredBytes > 0 && total > LIMITS.unansweredBytesMax) throw tooManyBytes(total);
+    if (this.unansweredBytes > 0 && total > UNANSWERED_BYTES_MAX) throw tooManyBytes(total);
     this.unansweredBytes = total;
     try {
       return await work();
@@ -111,7 +117,7 @@ function tooManyStreams(what: string, max: number): BellwetherError {
 }
 
 function tooManyBytes(bytes: number): BellwetherError {
-  const max = LIMITS.unansweredBytesMax;
+  const max = UNANSWERED_BYTES_MAX;
   return new BellwetherError(
     'UNANSWERED_BYTES_EXCEEDED',
     `this broker would hold ${String(bytes)} bytes of unanswered writes, and may hold ${String(max)}`,

@@ -7,6 +7,9 @@ import type { Clock } from '../base/clock.js';
 import { LIMITS } from '../base/limits.js';
 import { BATCH_BYTES_MAX } from '../../base/limits.js';
 
+/** Consume streams that read from the log at a time: the others have their turn a moment later. */
+export const CONSUME_READS_MAX = 4;
+
 /** A stream, as far as its share goes. */
 export interface Holder {
   /** There may be room now. */
@@ -76,7 +79,7 @@ export class ConsumeRoom {
   /** How many may enter now. */
   get #places(): number {
     const room = Math.floor((LIMITS.consumeBytesMax - this.#bytes) / BATCH_BYTES_MAX);
-    return Math.min(room, LIMITS.consumeReadsMax - this.#reading.size);
+    return Math.min(room, CONSUME_READS_MAX - this.#reading.size);
   }
 
   #set(holder: Holder, bytes: number): void {

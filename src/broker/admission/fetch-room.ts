@@ -5,7 +5,17 @@
  */
 
 import type { Clock } from '../base/clock.js';
-import { LIMITS } from '../base/limits.js';
+
+/** Bytes of records that all fetches of a broker hold, and the part of what is free that one of them may take. */
+export const FETCH_ROOM_BYTES = 134_217_728;
+/** Bytes of records that all fetches of a broker hold, and the part of what is free that one of them may take. */
+const FETCH_ROOM_SHARE = 1 / 16;
+/** Fetches of up to this size have that much room besides. */
+export const SMALL_FETCH_BYTES = 65_536;
+/** Fetches of up to this size have that much room besides. */
+const SMALL_FETCH_ROOM_BYTES = 16_777_216;
+/** How long an unread answer counts there: `unreadStallMsMax`, and two looks of its listener. */
+export const FETCH_LEASE_MS_MAX = 12_000;
 
 /** The room of one fetch. */
 export interface Lease {
@@ -34,13 +44,13 @@ export class FetchRoom {
 
   /** What one fetch should read at most now: a part of what is free, so that many get less rather than nothing. */
   get shareBytes(): number {
-    const freeBytes = LIMITS.fetchRoomBytes - this.#bytes;
-    return Math.max(LIMITS.smallFetchBytes, Math.floor(freeBytes * LIMITS.fetchRoomShare));
+    const freeBytes = FETCH_ROOM_BYTES - this.#bytes;
+    return Math.max(SMALL_FETCH_BYTES, Math.floor(freeBytes * FETCH_ROOM_SHARE));
   }
 
   /** Room for a read of up to `bytes`; undefined when there was none within `waitMs`, or before `signal` aborted. */
   enter(bytes: number, waitMs: number, signal?: AbortSignal): Promise<Lease | undefined> {
-    const queue = bytes <= LIMITS.smallFetchBytes ? this.#small : this.#large;
+    const queue = bytes <= SMALL_FETCH_BYTES ? this.#small : this.#large;
     if (bytes === 0 || (queue.size === 0 && this.#fits(bytes))) return Promise.resolve(this.#lease(bytes));
     if (signal?.aborted === true) return Promise.resolve(undefined);
     return new Promise((resolve) => {
@@ -62,8 +72,8 @@ export class FetchRoom {
   }
 
   #fits(bytes: number): boolean {
-    const extraBytes = bytes <= LIMITS.smallFetchBytes ? LIMITS.smallFetchRoomBytes : 0;
-    return this.#bytes + bytes <= LIMITS.fetchRoomBytes + extraBytes;
+    const extraBytes = bytes <= SMALL_FETCH_BYTES ? SMALL_FETCH_ROOM_BYTES : 0;
+    return this.#bytes + bytes <= FETCH_ROOM_BYTES + extraBytes;
   }
 
   #lease(reservedBytes: number): Lease {
@@ -78,7 +88,7 @@ export class FetchRoom {
       holds: (bytes, onDelivered) => {
         resize(onDelivered === undefined ? 0 : bytes);
         if (heldBytes === 0) return;
-        const cancel = this.#clock.schedule(LIMITS.fetchLeaseMsMax, () => resize(0));
+        const cancel = this.#clock.schedule(FETCH_LEASE_MS_MAX, () => resize(0));
         onDelivered?.(() => {
           cancel();
           resize(0);

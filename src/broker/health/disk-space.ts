@@ -11,6 +11,15 @@ import type { BrokerOptions, BrokerParts } from '../base/broker-options.js';
 import type { Clock } from '../base/clock.js';
 import { LIMITS } from '../base/limits.js';
 
+/** Bytes that may wait for the disk however little of it is free; the ballast has room for them. */
+export const SHORT_DISK_BACKLOG_BYTES = 4_194_304;
+/** Pause between two looks at how much of the disk is free, while that is not much more than the reserve, */
+export const DISK_SPACE_LOOK_MS = 200;
+/** and while it is four times as much or more. */
+export const DISK_SPACE_RARE_LOOK_MS = 1_000;
+/** Pause between two attempts to free disk space that deletions have made needless, while it is short. */
+export const MAKE_ROOM_MS = 5_000;
+
 /** With this many times the reserve free, and at least this many bytes, it takes a while until it matters. */
 const PLENTY_RESERVES = 4;
 const PLENTY_BYTES = 1_073_741_824;
@@ -58,7 +67,7 @@ export class DiskSpace {
   }
 
   start(): void {
-    this.#lookIn(LIMITS.diskSpaceLookMs);
+    this.#lookIn(DISK_SPACE_LOOK_MS);
   }
 
   #lookIn(pauseMs: number): void {
@@ -102,7 +111,7 @@ export class DiskSpace {
    */
   backlogMax(bytesMax: number): number {
     const share = (this.#freeBytes - this.keptBytes) / BACKLOG_SHARE;
-    return Math.min(bytesMax, Math.max(LIMITS.shortDiskBacklogBytes, share));
+    return Math.min(bytesMax, Math.max(SHORT_DISK_BACKLOG_BYTES, share));
   }
 
   /** What must be free for records to be taken: of the reserve, what the ballast lacks is not free for anybody. */
@@ -125,13 +134,13 @@ export class DiskSpace {
     this.#room.tight(isPlenty ? undefined : this.#freeBytes);
     this.#isShort = isShort;
     const nowMs = this.#clock.monotonicMs();
-    if (isShort && nowMs - this.#roomMadeMs >= LIMITS.makeRoomMs) {
+    if (isShort && nowMs - this.#roomMadeMs >= MAKE_ROOM_MS) {
       this.#roomMadeMs = nowMs;
       this.#room.makeRoom();
     }
     if (isShort) this.#whileShort?.();
     else this.#room.stockUp();
-    this.#lookIn(isPlenty ? LIMITS.diskSpaceRareLookMs : LIMITS.diskSpaceLookMs);
+    this.#lookIn(isPlenty ? DISK_SPACE_RARE_LOOK_MS : DISK_SPACE_LOOK_MS);
   }
 }
 

@@ -11,6 +11,15 @@ import type { Clock } from '../base/clock.js';
 import { type DiskSpace, diskSpaceOf } from './disk-space.js';
 import { LIMITS } from '../base/limits.js';
 
+/** The same for this long: the broker gives up all that it leads. */
+export const DISK_STALL_MS = 500;
+/** Bytes of all partitions that may wait for the disk; further writes of clients are refused. */
+export const CLIENT_WRITE_BYTES_MAX = 134_217_728;
+/** Entries of leaders beyond this are left in the network. The journal asserts both together. */
+export const REPLICA_WRITE_BYTES_MAX = 134_217_728;
+/** Pause between two looks at whether the disk has caught up. */
+export const WRITE_BACKLOG_LOOK_MS = 5;
+
 /** What is on its way to the disk. */
 export interface PendingWrites {
   /** When the oldest write without an answer was submitted; Infinity for none. */
@@ -51,7 +60,7 @@ export class DiskWatch {
   checkRoom(broker: BrokerId): void {
     this.space.check(broker);
     const bytes = this.#pending.bytes();
-    const bytesMax = Math.floor(this.space.backlogMax(LIMITS.clientWriteBytesMax));
+    const bytesMax = Math.floor(this.space.backlogMax(CLIENT_WRITE_BYTES_MAX));
     if (bytes <= bytesMax) return;
     throw new BellwetherError(
       'BROKER_WRITE_BUFFER_FULL',
@@ -65,15 +74,14 @@ export class DiskWatch {
    * then whoever sends them is held back.
    */
   caughtUp(): Promise<void> | undefined {
-    const isCaughtUp = (): boolean =>
-      this.#pending.bytes() <= this.space.backlogMax(LIMITS.replicaWriteBytesMax);
+    const isCaughtUp = (): boolean => this.#pending.bytes() <= this.space.backlogMax(REPLICA_WRITE_BYTES_MAX);
     if (isCaughtUp()) return undefined;
     return new Promise((resolve) => {
       const look = (): void => {
         if (isCaughtUp()) resolve();
-        else this.#clock.schedule(LIMITS.writeBacklogLookMs, look);
+        else this.#clock.schedule(WRITE_BACKLOG_LOOK_MS, look);
       };
-      this.#clock.schedule(LIMITS.writeBacklogLookMs, look);
+      this.#clock.schedule(WRITE_BACKLOG_LOOK_MS, look);
     });
   }
 
@@ -92,7 +100,7 @@ export class DiskWatch {
     else this.#pendingMs = Math.max(0, Math.min(nowMs - oldestMs, sinceBeatMs));
     this.#oldestMs = oldestMs;
     this.#lastBeatMs = nowMs;
-    const stalled = this.#pendingMs > LIMITS.diskStallMs;
+    const stalled = this.#pendingMs > DISK_STALL_MS;
     if (stalled && !this.#stalled) this.#onStalled(this.#pendingMs);
     this.#stalled = stalled;
   }

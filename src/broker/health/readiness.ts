@@ -21,6 +21,11 @@ import { CLUSTER_GROUP } from '../metadata/cluster-host.js';
 import type { LeaderTable } from '../base/leader-table.js';
 import { LIMITS } from '../base/limits.js';
 
+/** A broker that lost its quorum or the controller counts as unready after this long, not before. */
+export const UNREADY_AFTER_MS = 1_000;
+/** A broker whose disk did not answer counts as ready again after this long with one that does. */
+export const DISK_READY_AFTER_MS = 1_000;
+
 export const UNREADY_REASONS = [
   'NOT_REGISTERED',
   'NO_CONTROLLER',
@@ -136,7 +141,7 @@ export class Readiness {
     const causes: UnreadyCause[] = [];
     const nowMs = this.#broker.clock.monotonicMs();
     const lasts = (sinceMs: number | undefined): boolean =>
-      sinceMs !== undefined && nowMs - sinceMs >= LIMITS.unreadyAfterMs;
+      sinceMs !== undefined && nowMs - sinceMs >= UNREADY_AFTER_MS;
     const add = (reason: UnreadyReason, message: string): void => {
       causes.push({ reason, message });
     };
@@ -154,7 +159,7 @@ export class Readiness {
     if (this.#broker.disk.space.isShort) {
       add('DISK_FULL', 'its disk has no room for records but what is kept in reserve: it refuses writes');
     }
-    if (nowMs - this.#diskSlowAtMs < LIMITS.diskReadyAfterMs) {
+    if (nowMs - this.#diskSlowAtMs < DISK_READY_AFTER_MS) {
       add('DISK_SLOW', `its disk left a write without an answer for over ${String(LIMITS.diskSlowMs)} ms`);
     }
     return causes;

@@ -18,6 +18,19 @@ import { isFitToLead } from '../multiraft/in-sync.js';
 import { LIMITS } from '../base/limits.js';
 import type { LeaderBalance } from '../base/broker-options.js';
 
+/** How long a preferred leader is left alone after it came up or gave up what it should lead. */
+const BALANCE_COOL_DOWN_MS = 60_000;
+/** Moves back to preferred leaders that one broker has under way at a time. */
+export const BALANCE_MOVES_IN_FLIGHT_MAX = 8;
+/** Such moves that one broker begins in a second. */
+export const BALANCE_MOVES_PER_SECOND_MAX = 40;
+/** Pause between two rounds of such moves. */
+export const BALANCE_ROUND_MS = 100;
+/** Pause before a preferred leader that could not take over is looked at again; doubled with each failed move. */
+export const BALANCE_RETRY_MS = 1_000;
+/** Pause before a preferred leader that could not take over is looked at again; doubled with each failed move. */
+const BALANCE_RETRY_MS_MAX = 60_000;
+
 /** A group that this broker leads. */
 interface Led {
   readonly host: RaftGroup;
@@ -32,7 +45,7 @@ interface Led {
   moving: boolean;
 }
 
-const MOVES_PER_ROUND = Math.floor((LIMITS.balanceMovesPerSecondMax * LIMITS.balanceRoundMs) / 1_000);
+const MOVES_PER_ROUND = Math.floor((BALANCE_MOVES_PER_SECOND_MAX * BALANCE_ROUND_MS) / 1_000);
 
 export class Balancer {
   readonly #broker: HandingOverBroker;
@@ -52,7 +65,7 @@ export class Balancer {
   constructor(broker: HandingOverBroker, settings: LeaderBalance | undefined) {
     this.#broker = broker;
     this.#diskHandOver = new DiskHandOver(broker, () => [...this.#led.values()].map(({ host }) => host));
-    this.settings = settings ?? { on: true, coolDownMs: LIMITS.balanceCoolDownMs };
+    this.settings = settings ?? { on: true, coolDownMs: BALANCE_COOL_DOWN_MS };
   }
 
   get isOn(): boolean {
@@ -162,7 +175,7 @@ export class Balancer {
 
   #armAt(atMs: number): void {
     if (!this.settings.on || this.#stopped) return;
-    const dueMs = Math.max(atMs, this.#lastRoundMs + LIMITS.balanceRoundMs);
+    const dueMs = Math.max(atMs, this.#lastRoundMs + BALANCE_ROUND_MS);
     if (this.#timerMs <= dueMs) return;
     const { clock } = this.#broker;
     this.#cancel?.();
@@ -177,7 +190,7 @@ export class Balancer {
   #round(): void {
     const nowMs = this.#broker.clock.monotonicMs();
     this.#lastRoundMs = nowMs;
-    let room = Math.min(MOVES_PER_ROUND, LIMITS.balanceMovesInFlightMax - this.#movesInFlight);
+    let room = Math.min(MOVES_PER_ROUND, BALANCE_MOVES_IN_FLIGHT_MAX - this.#movesInFlight);
     let nextMs = Infinity;
     for (const [preferred, strays] of this.#strays) {
       if (!this.#broker.isAlive(preferred)) continue;
@@ -197,7 +210,7 @@ export class Balancer {
       isFitToLead(this.#broker, led.host, preferred) &&
       raft.transferLeadership(nowMs, preferred, LIMITS.balanceBlockMsMax, 'BALANCED').ok;
     if (!begun) {
-      led.retryAtMs = nowMs + LIMITS.balanceRetryMs;
+      led.retryAtMs = nowMs + BALANCE_RETRY_MS;
       return false;
     }
     led.moving = true;
@@ -210,9 +223,9 @@ export class Balancer {
   /** This broker leads on. Each time it waits twice as long, so that a target that cannot costs little. */
   #cameToNothing(led: Led): void {
     this.#ended(led);
-    const pauseMs = LIMITS.balanceRetryMs * 2 ** led.failures;
+    const pauseMs = BALANCE_RETRY_MS * 2 ** led.failures;
     led.failures += 1;
-    led.retryAtMs = this.#broker.clock.monotonicMs() + Math.min(pauseMs, LIMITS.balanceRetryMsMax);
+    led.retryAtMs = this.#broker.clock.monotonicMs() + Math.min(pauseMs, BALANCE_RETRY_MS_MAX);
     this.#broker.log('the preferred leader did not take over', { group: led.host.id, to: led.preferred });
     if (led.preferred !== undefined) this.#armAt(this.#dueMs(led, led.preferred));
   }

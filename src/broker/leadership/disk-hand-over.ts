@@ -19,6 +19,15 @@ import type { LeaderTable } from '../base/leader-table.js';
 import { LIMITS } from '../base/limits.js';
 import type { InGroup } from '../base/peer-port.js';
 
+/** Partitions that a broker whose disk is short begins to hand over with each look, and those under way. */
+export const DISK_HAND_OVERS_PER_LOOK_MAX = 16;
+/** Partitions that a broker whose disk is short begins to hand over with each look, and those under way. */
+const DISK_HAND_OVERS_IN_FLIGHT_MAX = 32;
+/** Pause before one that was not taken over is tried again. */
+const DISK_HAND_OVER_RETRY_MS = 2_000;
+/** How long a broker is not asked again that declined, as its own disk is short. */
+const DISK_HAND_OVER_DECLINED_MS = 10_000;
+
 /** Why a partition may be handed to a broker that has room, and to no other. */
 const CAUSES_THAT_NEED_ROOM: ReadonlySet<TransferCause> = new Set<TransferCause>(['DISK_FULL', 'BALANCED']);
 
@@ -61,7 +70,7 @@ export class DiskHandOver {
   /** The disk of `broker` is short too. */
   declined(broker: BrokerId): void {
     const nowMs = this.#broker.clock.monotonicMs();
-    this.#declinedUntilMs.set(broker, nowMs + LIMITS.diskHandOverDeclinedMs);
+    this.#declinedUntilMs.set(broker, nowMs + DISK_HAND_OVER_DECLINED_MS);
   }
 
   /** No more moves: the broker hands over everything itself, or ends. */
@@ -74,7 +83,7 @@ export class DiskHandOver {
     const nowMs = this.#broker.clock.monotonicMs();
     const led = [...this.#led()].filter(({ id }) => id !== CLUSTER_GROUP);
     const underWay = led.filter(({ raft }) => raft.transferTarget !== undefined).length;
-    let room = Math.min(LIMITS.diskHandOversPerLookMax, LIMITS.diskHandOversInFlightMax - underWay);
+    let room = Math.min(DISK_HAND_OVERS_PER_LOOK_MAX, DISK_HAND_OVERS_IN_FLIGHT_MAX - underWay);
     const before = this.#retryAtMs;
     this.#retryAtMs = new Map();
     for (const host of led) {
@@ -89,7 +98,7 @@ export class DiskHandOver {
     const target = this.#successorOf(host, nowMs);
     if (target === undefined) return false;
     if (!raft.transferLeadership(nowMs, target, LIMITS.balanceBlockMsMax, 'DISK_FULL').ok) return false;
-    this.#retryAtMs.set(id, nowMs + LIMITS.diskHandOverRetryMs);
+    this.#retryAtMs.set(id, nowMs + DISK_HAND_OVER_RETRY_MS);
     this.#broker.log('the disk is short: handing over', { group: id, to: target });
     host.wake();
     return true;

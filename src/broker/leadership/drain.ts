@@ -11,6 +11,13 @@ import type { RaftGroup } from '../multiraft/raft-group.js';
 import type { LeaderTable } from '../base/leader-table.js';
 import { LIMITS } from '../base/limits.js';
 
+/** Pause between two looks at what is left to hand over. */
+const DRAIN_PAUSE_MS = 5;
+/** How long a broker that has handed everything over waits to hear who took it. */
+export const SUCCESSOR_WAIT_MS = 300;
+/** How long it then stays, to tell clients that come late, and to end when those that it told are there. */
+export const LINGER_MS = 50;
+
 export interface DrainContext {
   readonly self: BrokerId;
   readonly clock: Clock;
@@ -56,14 +63,14 @@ export class Drain {
       const led = this.#led();
       const open = led.filter((group) => handOver(this.#context, group));
       for (const { id } of open) handedOver.add(id);
-      if (open.length > 0) successorsByMs = nowMs + LIMITS.successorWaitMs;
+      if (open.length > 0) successorsByMs = nowMs + SUCCESSOR_WAIT_MS;
       const isDone = open.length === 0 && (nowMs >= successorsByMs || this.#areLed(handedOver));
       if (isDone || nowMs >= deadlineMs) break;
-      await pause(clock, LIMITS.drainPauseMs);
+      await pause(clock, DRAIN_PAUSE_MS);
     }
     this.#context.endPolls();
     // Gives redirected clients time to reach the new leader before this process exits.
-    if (handedOver.size > 0) await pause(clock, LIMITS.lingerMs);
+    if (handedOver.size > 0) await pause(clock, LINGER_MS);
     return this.#led().map(({ id }) => id);
   }
 

@@ -7,7 +7,11 @@
 import type { BrokerId, GroupId } from '../../raft/types.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
 import type { LeaderTable } from '../base/leader-table.js';
-import { LIMITS } from '../base/limits.js';
+
+/** Longest time for which a write waits for the leadership to arrive somewhere; see held-writes.ts. */
+const HELD_MS_MAX = 300;
+/** Bytes of the writes of all partitions that wait so; further ones are refused at once. */
+const HELD_BYTES_MAX = 67_108_864;
 
 export interface HeldWritesContext {
   readonly self: BrokerId;
@@ -31,11 +35,11 @@ export class HeldWrites {
     const { self, table } = this.#context;
     const group = this.#context.groupOf(id);
     if (group === undefined || !this.#isOnItsWay(group)) return undefined;
-    if (this.#bytes + bytes > LIMITS.heldBytesMax) return undefined;
+    if (this.#bytes + bytes > HELD_BYTES_MAX) return undefined;
     this.#bytes += bytes;
     const arrived = table.waitFor(
       id,
-      Math.min(timeoutMs, LIMITS.heldMsMax),
+      Math.min(timeoutMs, HELD_MS_MAX),
       ({ leader }) => leader !== self || takesWrites(group),
     );
     return arrived.then(() => {

@@ -8,6 +8,11 @@ import type { FirstWriteReport, LeadershipReport } from '../../cluster/leadershi
 import type { Clock } from '../base/clock.js';
 import { LIMITS } from '../base/limits.js';
 
+/** Reports of leaderships that wait for the controller; the oldest are dropped when there are more. */
+export const LEADERSHIP_REPORTS_MAX = 20_000;
+/** Reports in one command for the controller, some 200 bytes each. */
+export const LEADERSHIP_BATCH_MAX = 250;
+
 export interface RecorderContext {
   readonly clock: Clock;
   /** False once the broker has stopped or failed: nothing is submitted any more. */
@@ -40,7 +45,7 @@ export class LeadershipRecorder {
   }
 
   #put(report: Report): void {
-    if (this.#queue.length >= LIMITS.leadershipReportsMax) {
+    if (this.#queue.length >= LEADERSHIP_REPORTS_MAX) {
       this.#queue.shift();
       this.#dropped += 1;
     }
@@ -54,7 +59,7 @@ export class LeadershipRecorder {
   async #submitAll(): Promise<void> {
     const { clock } = this.#context;
     while (this.#queue.length > 0 && this.#context.isServing()) {
-      const batch = this.#queue.slice(0, LIMITS.leadershipBatchMax);
+      const batch = this.#queue.slice(0, LEADERSHIP_BATCH_MAX);
       this.#queue = this.#queue.slice(batch.length);
       while (this.#context.isServing()) {
         try {

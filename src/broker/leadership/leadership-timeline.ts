@@ -9,7 +9,9 @@ import type { TimeoutNow } from '../../raft/messages.js';
 import type { BrokerId, GroupId, Term } from '../../raft/types.js';
 import type { Clock } from '../base/clock.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
-import { LIMITS } from '../base/limits.js';
+
+/** A first write later than this after the first commit of a leadership says nothing about it. */
+export const FIRST_WRITE_MS_MAX = 10_000;
 
 /** Who led a group before, as far as is known. */
 export interface PreviousLeader {
@@ -158,7 +160,7 @@ export class LeadershipTimeline {
 
   #dropLate(nowMs: number): void {
     for (const [group, { sinceMs }] of this.#awaitWrite) {
-      if (nowMs - sinceMs <= LIMITS.firstWriteMsMax) return;
+      if (nowMs - sinceMs <= FIRST_WRITE_MS_MAX) return;
       this.#awaitWrite.delete(group);
     }
   }

@@ -7,7 +7,9 @@ import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { ClusterChange } from '../../cluster/cluster-types.js';
 import type { LeadershipChange } from '../../cluster/leadership-change.js';
 import type { LeadershipHistoryView } from '../../cluster/leadership-history.js';
-import { LIMITS } from '../base/limits.js';
+
+/** Watches of the history of leadership that one broker serves. */
+const LEADERSHIP_WATCHES_MAX = 1_000;
 
 /** Where a watch sends what it has. */
 export interface WatchSink {
@@ -69,7 +71,7 @@ export class LeadershipWatches {
     const { trimmedSequence, lastSequence } = this.#history();
     const position = afterSequence ?? lastSequence;
     if (position < trimmedSequence) throw historyTrimmed(position, trimmedSequence);
-    if (this.#watchers.size >= LIMITS.leadershipWatchesMax) throw tooManyWatches();
+    if (this.#watchers.size >= LEADERSHIP_WATCHES_MAX) throw tooManyWatches();
     const watcher = { topics: new Set(topics), sink, position, sequence: position };
     this.#watchers.add(watcher);
     return {
@@ -152,7 +154,7 @@ function tooSlow(sequence: number, trimmed: number): BellwetherError {
 }
 
 function tooManyWatches(): BellwetherError {
-  const max = String(LIMITS.leadershipWatchesMax);
+  const max = String(LEADERSHIP_WATCHES_MAX);
   return new BellwetherError('TOO_MANY_WATCHES', `this broker serves ${max} watches already`, {
     metadata: { watches_max: max },
   });

@@ -9,6 +9,9 @@ import { LIMITS } from '../base/limits.js';
 import type { PeerTransport, ReplicaCleaning } from '../base/peer-port.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
 
+/** How long a replica may take to tell how far it was cleaned. */
+const CLEANING_ANSWER_MS_MAX = 2_000;
+
 /** What this broker's replica tells of itself. */
 export function cleaningOf({ raft, log }: RaftGroup): ReplicaCleaning {
   const members = [raft.membership, raft.newestMembership.membership].flatMap(({ voters, learners }) => [
@@ -34,7 +37,7 @@ export async function cleanedEverywhere(
   for (const member of members) {
     if (everywhere === 0 || members.size > LIMITS.groupMembersMax) return asLogIndex(0);
     if (member === self) continue;
-    const answer = transport.readCleaning(member, group.id, LIMITS.cleaningAnswerMsMax);
+    const answer = transport.readCleaning(member, group.id, CLEANING_ANSWER_MS_MAX);
     const cleaning = await answer.catch(() => undefined);
     everywhere = Math.min(everywhere, cleaning?.cleanedIndex ?? 0);
     // A set that grows while it is walked through is walked through to its end.

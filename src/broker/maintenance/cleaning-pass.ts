@@ -25,8 +25,14 @@ import type { Stretch } from '../../storage/segments/stored-log.js';
 import type { Compress, Decompress } from '../base/broker-options.js';
 import { type CleaningPlan, isRetained, joinedSegments } from './cleaning-plan.js';
 import { KeyOffsets } from './key-offsets.js';
-import { LIMITS } from '../base/limits.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
+
+/** Keys that one pass of the log cleaner tells apart, in 24 MiB. No less than a batch may have records. */
+const CLEANED_KEYS_MAX = 786_432;
+/** Bytes that it reads at a time, and records that it looks at in one turn of the event loop. */
+const CLEANING_PIECE_BYTES = 65_536;
+/** Bytes that it reads at a time, and records that it looks at in one turn of the event loop. */
+const CLEANING_TURN_RECORDS = 512;
 
 export interface CleaningTools {
   readonly decompress: Decompress;
@@ -73,7 +79,7 @@ export class CleaningPass {
     config: TopicConfig,
     deletedTo: LogIndex,
     tools: CleaningTools,
-    keysMax: number = LIMITS.cleanedKeysMax,
+    keysMax: number = CLEANED_KEYS_MAX,
   ) {
     this.#host = host;
     this.#config = config;
@@ -168,7 +174,7 @@ export class CleaningPass {
     let next = first;
     while (next <= last && this.#isWhole(last)) {
       const from = asLogIndex(Math.max(next, log.firstIndex));
-      const read = await log.readStretch(from, asLogIndex(last + 1), LIMITS.cleaningPieceBytes);
+      const read = await log.readStretch(from, asLogIndex(last + 1), CLEANING_PIECE_BYTES);
       if (read.next === from) return;
       yield read;
       ({ next } = read);
@@ -234,7 +240,7 @@ export class CleaningPass {
     for (const record of recordsOf(records, header)) {
       see(record);
       nth += 1;
-      if (nth % LIMITS.cleaningTurnRecords === 0) await this.#tools.rest();
+      if (nth % CLEANING_TURN_RECORDS === 0) await this.#tools.rest();
     }
   }
 }

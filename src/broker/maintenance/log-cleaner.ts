@@ -16,6 +16,13 @@ import { LIMITS } from '../base/limits.js';
 import type { PartitionHost } from '../partition/partition-host.js';
 import type { Partitions } from '../partition/partitions.js';
 
+/** After each piece it rests for this many times as long as that took. */
+const CLEANING_RESTS = 2;
+/** Bytes of segments that it has written anew, and that are on the disk until the next checkpoint; it waits beyond. */
+const CLEANED_BYTES_MAX = 268_435_456;
+/** Pause between two looks at whether there is room. */
+const CLEANING_ROOM_LOOK_MS = 1_000;
+
 /** What of a broker is needed here. */
 export interface CleanerContext extends Pick<
   BrokerParts,
@@ -112,19 +119,19 @@ export class LogCleaner {
   /** For longer than it worked, so that neither the disk nor the event loop is busy with it. */
   async #rest(): Promise<void> {
     const workedMs = this.#context.clock.monotonicMs() - this.#workedSinceMs;
-    await this.#wait(workedMs * LIMITS.cleaningRests);
+    await this.#wait(workedMs * CLEANING_RESTS);
     this.#workedSinceMs = this.#context.clock.monotonicMs();
   }
 
   /** What was written anew is on the disk twice until the next checkpoint. */
   async #room(bytes: number): Promise<void> {
     const { journal, space } = this.#context;
-    const isLarge = (): boolean => journal.replacedBytes >= LIMITS.cleanedBytesMax;
+    const isLarge = (): boolean => journal.replacedBytes >= CLEANED_BYTES_MAX;
     // Half of the reserve may be taken for it: where only cleaning makes room, it must be able to begin.
     const isShort = (): boolean => space.freeBytes - bytes < space.keptBytes / 2;
     while (isLarge() || isShort()) {
       if (journal.replacedBytes > 0) journal.makeRoom();
-      await this.#wait(LIMITS.cleaningRoomLookMs);
+      await this.#wait(CLEANING_ROOM_LOOK_MS);
     }
     this.#workedSinceMs = this.#context.clock.monotonicMs();
   }

@@ -16,9 +16,11 @@ import {
 import type { GroupLog } from '../../storage/raft-log/group-log.js';
 import type { FramePlace, Segment } from '../../storage/format/segment.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
-import { LIMITS } from '../base/limits.js';
 import type { PeerTransport } from '../base/peer-port.js';
 import { DamagedSegmentError } from '../../storage/format/damaged-segment-error.js';
+
+/** Bytes of entries that one broker asks of another at a time to mend a segment, and how long that may take. */
+const REPAIR_ANSWER_MS_MAX = 2_000;
 
 /** What of a broker is needed here. */
 export interface RepairsContext {
@@ -136,7 +138,7 @@ export class Repairs {
     for (const peer of voters) {
       if (peer === self || !this.#context.canAsk(peer)) continue;
       const entries = await transport
-        .readEntries(peer, log.group, from, LIMITS.repairAnswerMsMax)
+        .readEntries(peer, log.group, from, REPAIR_ANSWER_MS_MAX)
         .catch(() => []);
       // It may have more than this broker, which was away.
       const end = entries.findIndex((entry, i) => !isOurs(entry, i));

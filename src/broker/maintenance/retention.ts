@@ -16,6 +16,11 @@ import { LIMITS } from '../base/limits.js';
 import type { PartitionHost } from '../partition/partition-host.js';
 import type { Partitions } from '../partition/partitions.js';
 
+/** Deletions of retention that one broker has under way at a time. */
+const RETENTION_DELETIONS_MAX = 64;
+/** Consumer groups past their retention that a partition deletes at a time. */
+const EXPIRED_GROUPS_MAX = 1_000;
+
 /** What of a broker is needed here. */
 export interface RetentionContext {
   readonly clock: Clock;
@@ -63,7 +68,7 @@ export class Retention {
   #turn(): boolean {
     this.#pass ??= this.#context.state().byGroup.values();
     for (let looks = 0; looks < LIMITS.retentionLooksMax; looks += 1) {
-      if (this.#deleting.size >= LIMITS.retentionDeletionsMax) return false;
+      if (this.#deleting.size >= RETENTION_DELETIONS_MAX) return false;
       const next = this.#pass.next();
       if (next.done === true) {
         this.#pass = undefined;
@@ -97,7 +102,7 @@ export class Retention {
 
   /** Deletes what consumer groups have here that committed nothing since; the rest of many with the next pass. */
   #expireOffsets(replica: PartitionHost, sinceMs: number): void {
-    const expired = replica.log.consumerGroupsBefore(sinceMs, LIMITS.expiredGroupsMax);
+    const expired = replica.log.consumerGroupsBefore(sinceMs, EXPIRED_GROUPS_MAX);
     if (expired.length === 0) return;
     const { group } = replica.assignment;
     const deletion = { offset: asOffset(0), generation: undefined, claim: false, deletes: true };

@@ -5,9 +5,15 @@
 
 import type { Segment } from '../../storage/format/segment.js';
 import type { Clock } from '../base/clock.js';
-import { LIMITS } from '../base/limits.js';
 import type { Repairs, Replica } from './repairs.js';
 import { DamagedSegmentError } from '../../storage/format/damaged-segment-error.js';
+
+/** Pace at which the scrub reads segments. */
+const SCRUB_BYTES_PER_SECOND = 4_194_304;
+/** From the start of a broker to its first scrub, and from the beginning of one to that of the next at least. */
+export const SCRUB_FIRST_MS = 60_000;
+/** From the start of a broker to its first scrub, and from the beginning of one to that of the next at least. */
+const SCRUB_PAUSE_MS = 86_400_000;
 
 /** What of a broker is needed here. */
 export interface ScrubContext {
@@ -26,7 +32,7 @@ export class Scrub {
   #isStopped = false;
 
   /** @param pauseMs From the beginning of one pass to that of the next, at least; a day where it is left out. */
-  constructor(context: ScrubContext, pauseMs: number = LIMITS.scrubPauseMs) {
+  constructor(context: ScrubContext, pauseMs: number = SCRUB_PAUSE_MS) {
     this.#context = context;
     this.#pauseMs = pauseMs;
   }
@@ -44,7 +50,7 @@ export class Scrub {
 
   async #run(): Promise<void> {
     const { clock } = this.#context;
-    await this.#wait(Math.min(LIMITS.scrubFirstMs, this.#pauseMs));
+    await this.#wait(Math.min(SCRUB_FIRST_MS, this.#pauseMs));
     for (;;) {
       const nextMs = clock.monotonicMs() + this.#pauseMs;
       for (const replica of [...this.#context.replicas()]) {
@@ -61,7 +67,7 @@ export class Scrub {
       while (place !== undefined && !segment.isRemoved) {
         const next = await this.#context.repairs.entries(replica, segment, place);
         const bytes = (next?.position ?? segment.bytes) - place.position;
-        await this.#wait((bytes / LIMITS.scrubBytesPerSecond) * 1_000);
+        await this.#wait((bytes / SCRUB_BYTES_PER_SECOND) * 1_000);
         place = next;
       }
     } catch (error) {

@@ -15,6 +15,13 @@ import { LIMITS } from '../base/limits.js';
 import type { PeerIdentity } from '../base/peer-port.js';
 import type { FeatureLevelOptions } from '../base/broker-options.js';
 
+/** How long a broker of a new cluster waits for that level before it says that it serves, and the pause between two looks. */
+const FIRST_LEVEL_MS_MAX = 1_000;
+/** How long a broker of a new cluster waits for that level before it says that it serves, and the pause between two looks. */
+const FIRST_LEVEL_LOOK_MS = 5;
+/** Pause before a data folder that could not be marked with the level in force is marked again. */
+export const FEATURE_LEVEL_RETRY_MS = 5_000;
+
 export interface FeatureLevelsContext {
   readonly self: BrokerId;
   readonly clock: Clock;
@@ -101,9 +108,9 @@ export class FeatureLevels {
    */
   async settled(): Promise<void> {
     const { clock, state } = this.#context;
-    const deadlineMs = clock.monotonicMs() + LIMITS.firstLevelMsMax;
+    const deadlineMs = clock.monotonicMs() + FIRST_LEVEL_MS_MAX;
     while (this.#isNewCluster && state().featureLevel < this.own && clock.monotonicMs() < deadlineMs) {
-      await new Promise<void>((resolve) => clock.schedule(LIMITS.firstLevelLookMs, resolve));
+      await new Promise<void>((resolve) => clock.schedule(FIRST_LEVEL_LOOK_MS, resolve));
     }
   }
 
@@ -150,7 +157,7 @@ export class FeatureLevels {
       this.#folderLevel = level;
     } catch {
       // A disk without room, as a rule; one that is broken shows at the journal.
-      this.#retryMs = nowMs + LIMITS.featureLevelRetryMs;
+      this.#retryMs = nowMs + FEATURE_LEVEL_RETRY_MS;
     }
     this.#marksFolder = false;
   }

@@ -7,8 +7,10 @@
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { invariant } from '../../base/invariant.js';
-import { LIMITS } from '../base/limits.js';
 import { appendCommand, type Submitter } from './submit.js';
+
+/** Producer ids that a broker takes from the controller at a time. */
+const PRODUCER_ID_BLOCK = 1_000;
 
 /** A producer's name and first epoch. */
 export interface ProducerIdentity {
@@ -48,7 +50,7 @@ export class ProducerIds {
 
   /** A block whose command timed out may have been handed out: its ids are lost, nobody gets them. */
   async #takeBlock(timeoutMs: number): Promise<void> {
-    const count = LIMITS.producerIdBlock;
+    const count = PRODUCER_ID_BLOCK;
     const { result } = await appendCommand(this.#broker, { kind: 'takeProducerIds', count }, timeoutMs);
     const { firstProducerId } = result;
     invariant(firstProducerId !== undefined, 'producer ids that were taken are named');

@@ -10,7 +10,9 @@ import type { Raft } from '../../raft/raft.js';
 import type { BrokerId, LogIndex } from '../../raft/types.js';
 import type { RaftGroup } from './raft-group.js';
 import type { LeaderTable } from '../base/leader-table.js';
-import { LIMITS } from '../base/limits.js';
+
+/** A follower is in sync while it was level with the leader within this time. */
+export const REPLICA_LAG_MS_MAX = 2_000;
 
 /** What of a broker says whom it may hand over to. */
 interface Standings {
@@ -65,6 +67,6 @@ export class InSyncReplicas {
       mark.index = raft.lastIndex;
       mark.grownAtMs = undefined;
     }
-    return mark.levelAtMs !== undefined && nowMs - mark.levelAtMs <= LIMITS.replicaLagMsMax;
+    return mark.levelAtMs !== undefined && nowMs - mark.levelAtMs <= REPLICA_LAG_MS_MAX;
   }
 }

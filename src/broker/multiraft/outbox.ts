@@ -11,9 +11,13 @@ import type {
   VoteRequest,
 } from '../../raft/messages.js';
 import type { BrokerId, GroupId } from '../../raft/types.js';
-import { LIMITS } from '../base/limits.js';
 import type { InGroup, LeaderAnnouncement, PeerTransport } from '../base/peer-port.js';
 import type { VoteExchange } from './vote-exchange.js';
+
+/** Payload bytes in one message between brokers; one larger append still goes alone. */
+export const PEER_MESSAGE_BYTES_MAX = 4_194_304;
+/** Groups in one message between brokers. */
+export const PEER_MESSAGE_GROUPS_MAX = 10_000;
 
 interface Bundle {
   appends: InGroup<Replication>[];
@@ -97,7 +101,7 @@ export class Outbox {
   #addAppend(group: GroupId, message: Replication): void {
     const bundle = this.#bundle(message.to);
     const bytes = payloadBytes(message);
-    if (bundle.appendBytes + bytes > LIMITS.peerMessageBytesMax) this.#flushAppends(message.to, bundle);
+    if (bundle.appendBytes + bytes > PEER_MESSAGE_BYTES_MAX) this.#flushAppends(message.to, bundle);
     bundle.appends.push({ group, message });
     bundle.appendBytes += bytes;
   }
@@ -131,7 +135,7 @@ function payloadBytes(message: Replication): number {
 }
 
 function* slices<T>(items: readonly T[]): Generator<readonly T[]> {
-  for (let at = 0; at < items.length; at += LIMITS.peerMessageGroupsMax) {
-    yield items.slice(at, at + LIMITS.peerMessageGroupsMax);
+  for (let at = 0; at < items.length; at += PEER_MESSAGE_GROUPS_MAX) {
+    yield items.slice(at, at + PEER_MESSAGE_GROUPS_MAX);
   }
 }

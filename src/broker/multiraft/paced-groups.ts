@@ -9,6 +9,9 @@ import type { Clock } from '../base/clock.js';
 import { LIMITS } from '../base/limits.js';
 import type { Workload } from '../base/workload.js';
 
+/** A group without a leader counts as unsettled for this long. */
+export const SETTLE_MS_MAX = 400;
+
 export interface Pace {
   /** Groups that are taken in at once, as they are added. */
   readonly atOnceMax: number;
@@ -67,8 +70,7 @@ export class PacedGroups {
   #take(group: GroupId): void {
     this.#waiting.delete(group);
     this.#context.look(group);
-    if (this.#waiting.size > 0)
-      this.#unsettled.set(group, this.#context.clock.monotonicMs() + LIMITS.settleMsMax);
+    if (this.#waiting.size > 0) this.#unsettled.set(group, this.#context.clock.monotonicMs() + SETTLE_MS_MAX);
   }
 
   #plan(): void {

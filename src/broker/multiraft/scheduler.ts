@@ -9,9 +9,24 @@ import type { Journal, JournalWrite } from '../../storage/journal/journal.js';
 import type { Clock } from '../base/clock.js';
 import { DeadlineQueue } from './deadline-queue.js';
 import type { RaftGroup } from './raft-group.js';
-import { LIMITS } from '../base/limits.js';
 import type { Outbox } from './outbox.js';
 import type { DamagedSegmentError } from '../../storage/format/damaged-segment-error.js';
+
+/** How long after its last write a broker counts as idle. */
+const IDLE_AFTER_MS = 2_000;
+/** Time for which this process was held up that is added to the deadlines of elections: from, and at most. */
+const ELECTION_LAG_MS_MIN = 5;
+/** Time for which this process was held up that is added to the deadlines of elections: from, and at most. */
+const ELECTION_LAG_MS_MAX = 200;
+/** A pass of the ready loop that follows another one sooner waits for the rest of the input at hand. */
+export const REST_MS = 0.1;
+/**
+ * Groups that are driven, made, or told of a link in one turn of the event loop. With more of them at a time, heartbeats
+ * would wait for so long that peers took the broker for dead.
+ */
+const GROUPS_PER_TURN_MAX = 256;
+/** It counts as over after this time without more; until then the ready loop gathers more input before each pass. */
+const HEAVY_PASS_MS = 4;
 
 /** What the loop needs of the journal. */
 type WrittenTo = Pick<Journal, 'listen' | 'submit'>;
@@ -90,7 +105,7 @@ export class Scheduler {
 
   /** True once nothing was written for a while. */
   get isIdle(): boolean {
-    return this.#clock.monotonicMs() - this.#lastWriteMs > LIMITS.idleAfterMs;
+    return this.#clock.monotonicMs() - this.#lastWriteMs > IDLE_AFTER_MS;
   }
 
   add(group: RaftGroup): void {
@@ -138,10 +153,10 @@ export class Scheduler {
     };
     const nowMs = this.#clock.monotonicMs();
     if (this.#events.isHeavy()) {
-      this.#clock.schedule(LIMITS.heavyPassMs, pass);
+      this.#clock.schedule(HEAVY_PASS_MS, pass);
       return;
     }
-    const hasRested = nowMs - this.#plannedMs >= LIMITS.restMs;
+    const hasRested = nowMs - this.#plannedMs >= REST_MS;
     this.#plannedMs = nowMs;
     // Nothing is gained by waiting then: what comes while this is written shares the next write. A turn of the event
     // loop, and with it another one before the sockets are written to, is a good part of what a record alone takes.
@@ -192,13 +207,13 @@ export class Scheduler {
 
   #takeReady(): Iterable<RaftGroup> {
     const ready = this.#ready;
-    if (ready.size <= LIMITS.groupsPerTurnMax) {
+    if (ready.size <= GROUPS_PER_TURN_MAX) {
       this.#ready = new Set();
       return ready;
     }
     const taken: RaftGroup[] = [];
     for (const group of ready) {
-      if (taken.length === LIMITS.groupsPerTurnMax) break;
+      if (taken.length === GROUPS_PER_TURN_MAX) break;
       taken.push(group);
       ready.delete(group);
     }
@@ -253,15 +268,19 @@ export class Scheduler {
    */
   #tickDue(lateMs: number): void {
     const nowMs = this.#clock.monotonicMs();
-    for (const id of this.#deadlines.takeDue(nowMs, LIMITS.groupsPerTurnMax)) {
+    for (const id of this.#deadlines.takeDue(nowMs, GROUPS_PER_TURN_MAX)) {
       const group = this.#groups.get(id);
       if (group === undefined) continue;
       const { role, deadlineMs } = group.raft;
       if (deadlineMs === Infinity) continue;
-      const { electionLagMsMin, electionLagMsMax } = LIMITS;
       const overdueMs = nowMs - deadlineMs;
-      if (role !== 'leader' && lateMs >= electionLagMsMin && overdueMs >= 0 && overdueMs < electionLagMsMax) {
-        this.#deadlines.note(id, nowMs + Math.min(lateMs, electionLagMsMax));
+      if (
+        role !== 'leader' &&
+        lateMs >= ELECTION_LAG_MS_MIN &&
+        overdueMs >= 0 &&
+        overdueMs < ELECTION_LAG_MS_MAX
+      ) {
+        this.#deadlines.note(id, nowMs + Math.min(lateMs, ELECTION_LAG_MS_MAX));
         continue;
       }
       group.raft.tick(nowMs);

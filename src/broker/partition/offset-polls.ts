@@ -2,7 +2,9 @@
 
 import type { Offset } from '../../records/offset.js';
 import type { Clock } from '../base/clock.js';
-import { LIMITS } from '../base/limits.js';
+
+/** Long polls that wait at one partition; further ones are answered at once, empty. */
+const POLLS_MAX = 10_000;
 
 interface Poll {
   readonly offset: Offset;
@@ -31,7 +33,7 @@ export class OffsetPolls {
    * when too many wait.
    */
   reached(offset: Offset, waitMs: number, signal?: AbortSignal): Promise<void> {
-    if (this.#polls.size >= LIMITS.pollsMax || signal?.aborted === true) return Promise.resolve();
+    if (this.#polls.size >= POLLS_MAX || signal?.aborted === true) return Promise.resolve();
     return new Promise((resolve) => {
       const finish = (): void => {
         cancel();

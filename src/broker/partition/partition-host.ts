@@ -18,13 +18,15 @@ import type { Decompress } from '../base/broker-options.js';
 import type { Clock } from '../base/clock.js';
 import type { RaftGroup, GroupMachine } from '../multiraft/raft-group.js';
 import { checkSnapshotForm } from '../base/known-forms.js';
-import { LIMITS } from '../base/limits.js';
 import { OffsetCommits, type RequestedCommit } from './offset-commits.js';
 import { OffsetPolls } from './offset-polls.js';
 import { append, committed, durable, type Proposal } from '../multiraft/proposals.js';
 import { readBatches, readFirstAtTime } from './read-batches.js';
 import { confirmed } from '../multiraft/reads.js';
 import { offsetOutOfRange, refusedSequence, tooManyConsumerGroups } from '../base/errors.js';
+
+/** Bytes that the consumer groups of one partition may take, half a million of them; beyond it none is added. */
+export const CONSUMER_GROUP_BYTES_MAX = 33_554_432;
 
 /** How much must have happened before a produce is answered: none, the leader's disk, a quorum. */
 export type Acks = 'none' | 'leader' | 'all';
@@ -229,7 +231,7 @@ export class PartitionHost implements GroupMachine {
    */
   async commitOffset(commit: RequestedCommit, timeoutMs: number): Promise<LogIndex> {
     const isNew = commit.deletes !== true && this.log.committedOffset(commit.group) === undefined;
-    if (isNew && this.log.consumerGroupBytes >= LIMITS.consumerGroupBytesMax) {
+    if (isNew && this.log.consumerGroupBytes >= CONSUMER_GROUP_BYTES_MAX) {
       throw tooManyConsumerGroups(this.assignment);
     }
     return this.#commits.commit((...entry) => this.#proposal(...entry), commit, timeoutMs);

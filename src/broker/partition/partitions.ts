@@ -17,6 +17,11 @@ import type { Workload } from '../base/workload.js';
 import type { Subject } from '../base/errors.js';
 import { DamagedSegmentError } from '../../storage/format/damaged-segment-error.js';
 
+/** The same for new ones: nobody waits for them as for those, and other topics must not notice. */
+const NEW_GROUPS_PACE = { atOnceMax: 96, unsettledMax: 96, lookMs: 75, takeMs: 4, isGentle: true };
+/** Pause before a replica whose log was damaged when the broker started is made again. */
+const REPAIR_RETRY_MS = 200;
+
 export interface PartitionsContext {
   readonly self: BrokerId;
   /** Identity of this broker's disk. */
@@ -62,7 +67,7 @@ export class Partitions {
       workload,
       look,
       isSettled: isFounded,
-      pace: LIMITS.newGroupsPace,
+      pace: NEW_GROUPS_PACE,
     });
   }
 
@@ -172,7 +177,7 @@ export class Partitions {
       this.#waitSaidMs = nowMs;
       this.#context.log('a replica waits until what is damaged in it is mended', { group, damage }, 'warn');
     }
-    clock.schedule(LIMITS.repairRetryMs, () => {
+    clock.schedule(REPAIR_RETRY_MS, () => {
       guarded(() => this.#look(group));
     });
   }

@@ -11,20 +11,39 @@
 
 import { LIMITS } from '../base/limits.js';
 
+/**
+ * A link without a confirmed heartbeat for this long is suspected: between the two, by how long the peer was
+ * silent lately; see adaptive-timeout.ts. On a quiet cluster the newest confirmed heartbeat is one interval
+ * old at most, and the lower limit allows for two that are lost.
+ */
+export const HEARTBEAT_TIMEOUT_MS_MIN = 150;
+/** The timeout of a peer that is not known yet. */
+const HEARTBEAT_TIMEOUT_MS_START = 300;
+/** The timeout is this many times the longest silence that the peer has come back from, unsuspected. */
+export const HEARTBEAT_TIMEOUT_FACTOR = 2.5;
+/** Time in which that silence counts half. */
+export const SILENCE_HALF_LIFE_MS = 5_000;
+/** And this many times the longest silence for which it was suspected falsely. */
+export const FALSE_ALARM_FACTOR = 1.25;
+/** Time in which a false alarm counts half. */
+export const FALSE_ALARM_HALF_LIFE_MS = 2_500;
+
 export class AdaptiveTimeout {
-  #peakMs: number = LIMITS.heartbeatTimeoutMsStart / LIMITS.heartbeatTimeoutFactor;
+  #peakMs: number = HEARTBEAT_TIMEOUT_MS_START / HEARTBEAT_TIMEOUT_FACTOR;
   #falseAlarmMs = 0;
 
   get ms(): number {
-    const { heartbeatTimeoutMsMin, heartbeatTimeoutMsMax, heartbeatTimeoutFactor, falseAlarmFactor } = LIMITS;
-    const wantedMs = Math.max(heartbeatTimeoutFactor * this.#peakMs, falseAlarmFactor * this.#falseAlarmMs);
-    return Math.min(heartbeatTimeoutMsMax, Math.max(heartbeatTimeoutMsMin, wantedMs));
+    const wantedMs = Math.max(
+      HEARTBEAT_TIMEOUT_FACTOR * this.#peakMs,
+      FALSE_ALARM_FACTOR * this.#falseAlarmMs,
+    );
+    return Math.min(LIMITS.heartbeatTimeoutMsMax, Math.max(HEARTBEAT_TIMEOUT_MS_MIN, wantedMs));
   }
 
   /** Called at each beat, with the time that has passed. */
   beat(intervalMs: number): void {
-    this.#peakMs *= 2 ** (-intervalMs / LIMITS.silenceHalfLifeMs);
-    this.#falseAlarmMs *= 2 ** (-intervalMs / LIMITS.falseAlarmHalfLifeMs);
+    this.#peakMs *= 2 ** (-intervalMs / SILENCE_HALF_LIFE_MS);
+    this.#falseAlarmMs *= 2 ** (-intervalMs / FALSE_ALARM_HALF_LIFE_MS);
   }
 
   /**

@@ -16,6 +16,19 @@ import type { Clock } from '../base/clock.js';
 import { LIMITS } from '../base/limits.js';
 import type { Workload } from '../base/workload.js';
 
+/** Pace of heartbeats between each two brokers. */
+export const HEARTBEAT_INTERVAL_MS = 50;
+/** The same while this broker has nothing to write: an idle cluster notices a hang a little later. */
+export const IDLE_HEARTBEAT_INTERVAL_MS = 100;
+/** Longest wait for heartbeats that are sent out of turn: more than it takes to notice a process that has ended. */
+const ROLL_CALL_MS_MAX = 100;
+/**
+ * While a broker works through thousands of groups, that are made or have lost their leader, its peers do so too.
+ * Silence is no sign of death then, nor for a while afterwards, unless it lasts longer than this. A broken connection is
+ * one at once, as ever.
+ */
+const HEAVY_SILENCE_MS_MAX = 2_000;
+
 const SUSPICION_CAUSES = ['CONNECTION_LOST', 'HEARTBEAT_MISSED'] as const;
 /** Why a link went down. */
 export type SuspicionCause = (typeof SUSPICION_CAUSES)[number];
@@ -86,7 +99,7 @@ export class Liveness {
   #nextRollCall: Promise<void> | undefined;
   #lastBeatMs = 0;
   /** Until the next beat. */
-  #intervalMs: number = LIMITS.heartbeatIntervalMs;
+  #intervalMs: number = HEARTBEAT_INTERVAL_MS;
   #cancel: (() => void) | undefined;
 
   constructor(
@@ -176,7 +189,7 @@ export class Liveness {
       this.#rollCalls.delete(rollCall);
       resolve();
     };
-    const cancel = this.#clock.schedule(LIMITS.rollCallMsMax, end);
+    const cancel = this.#clock.schedule(ROLL_CALL_MS_MAX, end);
     const rollCall = { awaited: new Map(up.map(([peer, link]) => [peer, link.sequence + 1])), end };
     this.#rollCalls.add(rollCall);
     for (const [peer, link] of up) this.#send(peer, link);
@@ -256,8 +269,7 @@ export class Liveness {
 
   /** Plans the next beat first: whatever the beat comes to may stop it. */
   #arm(): void {
-    const { heartbeatIntervalMs, idleHeartbeatIntervalMs } = LIMITS;
-    const intervalMs = this.#events.isIdle() ? idleHeartbeatIntervalMs : heartbeatIntervalMs;
+    const intervalMs = this.#events.isIdle() ? IDLE_HEARTBEAT_INTERVAL_MS : HEARTBEAT_INTERVAL_MS;
     this.#intervalMs = intervalMs;
     this.#cancel = this.#clock.schedule(intervalMs, () => {
       this.#arm();
@@ -297,7 +309,7 @@ export class Liveness {
 
   #judge(peer: BrokerId, link: Link, cause: SuspicionCause): void {
     const nowMs = this.#clock.monotonicMs();
-    const timeoutMs = this.#workload.wasHeavyLately ? LIMITS.heavySilenceMsMax : link.timeout.ms;
+    const timeoutMs = this.#workload.wasHeavyLately ? HEAVY_SILENCE_MS_MAX : link.timeout.ms;
     const fresh = nowMs < link.renewingUntilMs || nowMs - link.confirmedAtMs <= timeoutMs;
     const up = link.dataOpen && link.heartbeatOpen && fresh;
     if (up === link.up) return;

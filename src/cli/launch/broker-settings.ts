@@ -48,8 +48,11 @@ const SETTING_OF = {
 } as const;
 
 /** What a broker does where nothing is said of these, which have no default of their own. */
-const { retentionCheckMs, diskReserveBytes, featureLevelDelayMs } = LIMITS;
-const BROKER_DEFAULTS: Values = { retentionCheckMs, diskReserveBytes, featureLevelDelayMs };
+const BROKER_DEFAULTS: Values = {
+  retentionCheckMs: LIMITS.retentionCheckMs,
+  diskReserveBytes: LIMITS.diskReserveBytes,
+  featureLevelDelayMs: LIMITS.featureLevelDelayMs,
+};
 
 /** Settings that the file may also give as a list. */
 const LISTS = ['peers', 'admins', 'consoleHosts'];

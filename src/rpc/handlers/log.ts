@@ -9,7 +9,6 @@ import {
   OffsetPosition,
   type ProduceRequest,
 } from '../../../gen/bellwether/v1/log_service.js';
-import { LIMITS } from '../../broker/base/limits.js';
 import { LISTED_RECORDS_MAX, FETCH_RECORDS_MAX } from '../../base/limits.js';
 import { checkCount, checkInt, invalid } from '../../service/call/fields.js';
 import type { FetchedFromTopic, OffsetPosition as ServicePosition } from '../../service/records/records.js';
@@ -23,6 +22,11 @@ import { batchesFor, decodeBatches, encodeRecords } from '../convert-records.js'
 import { acksField, formatField, given } from '../fields.js';
 import { serveConsume } from './consume.js';
 import { type ProduceCall, serveProduceStream } from './produce-stream.js';
+
+/** Records that one fetch returns, where it does not say. */
+const FETCH_RECORDS_DEFAULT = 500;
+/** The same, however large a thousand answers are; the stream is given up beyond. */
+const PRODUCE_STREAM_BUFFER_BYTES_MAX = 8_388_608;
 
 /** The generated service, with codecs of our own where whole batches are sent, and for each record alone. */
 export const LOG_SERVICE = {
@@ -56,7 +60,7 @@ export function logHandlers(service: Service, options: AdapterOptions): ServiceH
         const fetched = await service.fetch(caller, { ...wanted, offset: from }, call);
         const response = isWhole
           ? batchesResponse(fetched, from, request.anyCodec, recordsMax ?? Infinity)
-          : recordsResponse(fetched, from, recordsMax ?? LIMITS.fetchRecordsDefault);
+          : recordsResponse(fetched, from, recordsMax ?? FETCH_RECORDS_DEFAULT);
         const { records, recordBatches, nextOffset, highWatermark } = response;
         const isBarren = records.length + recordBatches.length === 0 && nextOffset > from;
         // Programs take an answer without records for the end of the partition.
@@ -72,7 +76,7 @@ export function logHandlers(service: Service, options: AdapterOptions): ServiceH
 
     produceStream: adaptBidi((stream: ProduceCall) => serveProduceStream(service, stream, options), {
       ...options,
-      sendBufferBytesMax: LIMITS.produceStreamBufferBytesMax,
+      sendBufferBytesMax: PRODUCE_STREAM_BUFFER_BYTES_MAX,
     }),
 
     consume: adaptServerStream((request, stream) => serveConsume(service, request, stream), options),

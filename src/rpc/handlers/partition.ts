@@ -7,12 +7,14 @@ import {
   WatchLeadershipResponse,
 } from '../../../gen/bellwether/v1/partition_service.js';
 import type { FailoverResult } from '../../broker/leadership/failover.js';
-import { LIMITS } from '../../broker/base/limits.js';
 import type { Service } from '../../service/service.js';
 import { type AdapterOptions, adaptUnary, type ServiceHandlers } from '../adapt.js';
 import { adaptServerStream, type AnswerStream } from '../adapt-stream.js';
 import { changeToWire, timelineToWire } from '../convert-leadership.js';
 import { given } from '../fields.js';
+
+/** Bytes that wait in the stream of one watch before it is held back. */
+const WATCH_BUFFER_BYTES = 65_536;
 
 export function partitionHandlers(
   service: Service,
@@ -71,7 +73,7 @@ async function serveWatch(
   };
   const sink = {
     get isFull() {
-      return stream.bufferedBytes >= LIMITS.watchBufferBytes;
+      return stream.bufferedBytes >= WATCH_BUFFER_BYTES;
     },
     changed: (change: Parameters<typeof changeToWire>[0]) => {
       send({ event: { $case: 'change', value: changeToWire(change) }, lastSequence: undefined });

@@ -12,6 +12,9 @@ import type { AdapterOptions } from '../adapt.js';
 import type { BidiStream } from '../adapt-bidi.js';
 import { acksField, given } from '../fields.js';
 
+/** Bytes of responses that wait for a client of a produce stream to read them; while there are, as above. */
+const PRODUCE_STREAM_BUFFER_BYTES = 65_536;
+
 export type ProduceCall = BidiStream<ProduceStreamRequest, ProduceStreamResponse>;
 
 /** Bytes of an answer without an error, at most. */
@@ -24,7 +27,7 @@ export async function serveProduceStream(
 ): Promise<void> {
   const client = {
     get isFull() {
-      return call.bufferedBytes() >= LIMITS.produceStreamBufferBytes;
+      return call.bufferedBytes() >= PRODUCE_STREAM_BUFFER_BYTES;
     },
     answer: (id: number, outcome: ProduceOutcome) => {
       const response = responseOf(id, outcome instanceof BellwetherError ? told(outcome) : outcome);

@@ -20,6 +20,9 @@ import { appendFromWire, appendReplyFromWire, appendReplyToWire, appendToWire } 
 import { checkCount, checkName, invalid } from '../../service/call/fields.js';
 import { groupField, indexField, termField } from '../fields.js';
 
+/** Bytes of a snapshot in one message between brokers. */
+export const SNAPSHOT_CHUNK_BYTES_MAX = 262_144;
+
 type WireReplication = Pick<wire.AppendEntriesRequest, 'appends' | 'snapshots'>;
 
 export function replicationToWire(messages: readonly InGroup<Replication>[]): WireReplication {
@@ -74,8 +77,8 @@ function snapshotFromWire(
   snapshot: wire.GroupSnapshot,
 ): InGroup<InstallSnapshot> {
   const { totalBytes, offset, chunk } = snapshot;
-  if (chunk.length > LIMITS.snapshotChunkBytesMax) {
-    throw invalid('chunk', `must have at most ${String(LIMITS.snapshotChunkBytesMax)} bytes`, chunk.length);
+  if (chunk.length > SNAPSHOT_CHUNK_BYTES_MAX) {
+    throw invalid('chunk', `must have at most ${String(SNAPSHOT_CHUNK_BYTES_MAX)} bytes`, chunk.length);
   }
   if (!isCount(totalBytes)) throw invalid('total_bytes', 'must be a number of bytes', totalBytes);
   if (!isCount(offset) || offset + chunk.length > totalBytes) {

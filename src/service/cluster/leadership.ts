@@ -23,6 +23,13 @@ import { confirmedReplica } from '../call/leader-replica.js';
 import type { Call, PartitionRef } from '../call/operation.js';
 import { knownTopic } from '../topics/topics.js';
 
+/** Changes of leadership that one call lists. */
+const FAILOVERS_MAX = 1_000;
+/** Changes of leadership that one call lists. */
+const FAILOVERS_DEFAULT = 100;
+/** Topics that one watch names. */
+const WATCH_TOPICS_MAX = 1_000;
+
 export interface PartitionLeaderRequest extends PartitionRef {
   /** Have a quorum confirm the leader, which must be this broker. */
   readonly linearizable: boolean;
@@ -127,7 +134,7 @@ export function watchLeadership(
   { topics, afterSequence, sink }: WatchLeadershipRequest,
   { access, whenRefused }: Call,
 ): Watch {
-  checkCount('topics', topics, 0, LIMITS.watchTopicsMax);
+  checkCount('topics', topics, 0, WATCH_TOPICS_MAX);
   for (const topic of topics) checkKnown(broker, topic);
   checkInt('after_sequence', afterSequence, 0, Number.MAX_SAFE_INTEGER);
   const seen: WatchSink = {
@@ -164,10 +171,10 @@ export interface ListFailoversRequest {
 /** Changes of leadership, the newest first; that a partition got its first leader is none. */
 export function listFailovers(
   broker: Broker,
-  { topic, partition, limit = LIMITS.failoversDefault }: ListFailoversRequest,
+  { topic, partition, limit = FAILOVERS_DEFAULT }: ListFailoversRequest,
   { access }: Call,
 ): readonly LeadershipChange[] {
-  checkInt('limit', limit, 1, LIMITS.failoversMax);
+  checkInt('limit', limit, 1, FAILOVERS_MAX);
   checkInt('partition', partition, 0, INT32_MAX);
   if (topic !== undefined) checkTopicName(topic);
   if (topic === undefined && partition !== undefined)

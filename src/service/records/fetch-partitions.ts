@@ -4,7 +4,6 @@ import type { Broker } from '../../broker/broker.js';
 import type { Fetched, PartitionHost } from '../../broker/partition/partition-host.js';
 import { asDefect } from '../../broker/base/errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { LIMITS } from '../../broker/base/limits.js';
 import { BATCH_BYTES_MAX } from '../../base/limits.js';
 import { asOffset } from '../../records/offset.js';
 import type { Access } from '../call/access.js';
@@ -13,6 +12,9 @@ import { leaderReplica } from '../call/leader-replica.js';
 import type { Call, PartitionRef } from '../call/operation.js';
 import { bytesOf, paced } from '../call/pace.js';
 import { nameOf } from '../topics/topic-lookup.js';
+
+/** How long a fetch of Kafka's protocol waits for room before it is answered without records. */
+const FETCH_ROOM_WAIT_MS = 5_000;
 
 /** The topic may be named by its identity alone; its name is empty then. */
 export interface FetchedPartition extends PartitionRef {
@@ -62,7 +64,7 @@ export async function fetchPartitions(
   const atOnce = Math.min(bytesMax, access.pace.bytesMax, fetchRoom.shareBytes);
   const wantedBytes = Math.min(bytesToRead(replicaAt, partitions), Math.max(atOnce, BATCH_BYTES_MAX));
   const isOwing = access.pace.delayMs('read') > 0;
-  const lease = isOwing ? undefined : await fetchRoom.enter(wantedBytes, LIMITS.fetchRoomWaitMs, signal);
+  const lease = isOwing ? undefined : await fetchRoom.enter(wantedBytes, FETCH_ROOM_WAIT_MS, signal);
   const outcomes: FetchOutcome[] = [];
   let readBytes = 0;
   for (const partition of partitions) {

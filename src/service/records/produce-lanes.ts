@@ -7,9 +7,13 @@ import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Broker } from '../../broker/broker.js';
 import { WriteTimes } from '../../metrics/write-phases.js';
 import { appendBatch, noteAcknowledged, type ProduceRequest } from './records.js';
-import { LIMITS } from '../../broker/base/limits.js';
 import type { Produced } from '../../broker/partition/partition-host.js';
 import { asDefect } from '../../broker/base/errors.js';
+
+/** Most unanswered bytes and requests of one produce stream; at either limit it is not read on. */
+const PRODUCE_STREAM_BYTES_MAX = 4_194_304;
+/** Most unanswered bytes and requests of one produce stream; at either limit it is not read on. */
+export const PRODUCE_STREAM_REQUESTS_MAX = 1_000;
 
 /** One write of a stream; `id` is the client's own. */
 export interface LaneRequest {
@@ -57,7 +61,7 @@ export class ProduceLanes {
 
   /** True while no more should be taken. */
   get isFull(): boolean {
-    return this.#bytes >= LIMITS.produceStreamBytesMax || this.#requests >= LIMITS.produceStreamRequestsMax;
+    return this.#bytes >= PRODUCE_STREAM_BYTES_MAX || this.#requests >= PRODUCE_STREAM_REQUESTS_MAX;
   }
 
   /** Takes a write on; or, with `refusal`, the answer that it gets when its turn comes. */

@@ -2,12 +2,14 @@
 
 import type { Broker } from '../../broker/broker.js';
 import type { ClientStream } from '../../broker/admission/client-streams.js';
-import { LIMITS } from '../../broker/base/limits.js';
 import { asDefect } from '../../broker/base/errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Access } from '../call/access.js';
 import type { Call } from '../call/operation.js';
 import { type LaneRequest, ProduceLanes, type ProduceOutcome } from './produce-lanes.js';
+
+/** How long a stopping broker listens for more requests of a produce stream before it ends it. */
+const STREAM_QUIET_MS = 50;
 
 /** The client's end of the stream. */
 export interface ProducingClient {
@@ -153,7 +155,7 @@ class ProduceStream implements ClientStream {
   /** What the client has sent before it hears of the end is answered, so that it knows what became of it. */
   #endWhenQuiet(error: BellwetherError): void {
     this.#isQuiet = true;
-    this.#broker.clock.schedule(LIMITS.streamQuietMs, () => {
+    this.#broker.clock.schedule(STREAM_QUIET_MS, () => {
       if (this.#isQuiet && this.#lanes.unanswered === 0) this.#client.close(error);
       else this.#endWhenQuiet(error);
     });

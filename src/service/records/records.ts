@@ -31,6 +31,9 @@ import type { Call, PartitionRef } from '../call/operation.js';
 import { configOf } from '../topics/topics.js';
 import { BATCH_BYTES_MAX, BATCH_RECORDS_MAX } from '../../base/limits.js';
 
+/** Longest long poll. */
+export const FETCH_WAIT_MS_MAX = 30_000;
+
 /** Snappy and LZ4: the first release refuses a log with them. */
 const LATER_CODECS: ReadonlySet<number> = new Set([2, 3]);
 
@@ -202,7 +205,7 @@ export async function fetch(broker: Broker, request: FetchRequest, call: Call): 
   checkPartitionRef(request);
   checkOffset('offset', offset);
   checkInt('max_bytes', bytesMax, 1, LIMITS.fetchBytesMax);
-  checkInt('max_wait_ms', waitMs, 0, LIMITS.fetchWaitMsMax);
+  checkInt('max_wait_ms', waitMs, 0, FETCH_WAIT_MS_MAX);
   const deadlineMs = broker.clock.monotonicMs() + call.timeoutMs;
   const leftMs = await paced(broker, 'read', call);
   const { pace } = call.access;

@@ -5,7 +5,9 @@
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { asLogIndex, type BrokerId } from '../../raft/types.js';
 import type { Broker } from '../../broker/broker.js';
-import { LIMITS } from '../../broker/base/limits.js';
+
+/** Consumer groups past their retention that a partition deletes at a time. */
+const REPLICATION_FACTOR_DEFAULT = 3;
 
 export interface AskedReplicas {
   readonly topic: string;
@@ -36,7 +38,7 @@ export async function enoughBrokers(
     const active = activeBrokers(broker);
     const awaited = awaitedBrokers(broker);
     const all = active.length + awaited.length;
-    const replicationFactor = asked ?? Math.max(1, Math.min(LIMITS.replicationFactorDefault, all));
+    const replicationFactor = asked ?? Math.max(1, Math.min(REPLICATION_FACTOR_DEFAULT, all));
     if (replicationFactor <= active.length) return { replicationFactor, active };
     if (cluster.state.topics.has(topic)) {
       throw new BellwetherError('TOPIC_ALREADY_EXISTS', `topic ${topic} exists`, { metadata: { topic } });

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import {
+  type ClientStream,
   ClientStreams,
   OpenStreams,
-  type ClientStream,
+  UNANSWERED_BYTES_MAX,
 } from '../../../src/broker/admission/client-streams.js';
-import { LIMITS } from '../../../src/broker/base/limits.js';
 import { isStopping } from '../../../src/broker/base/errors.js';
 import type { BellwetherError } from '../../../src/errors/bellwether-error.js';
 import { ManualClock } from '../manual-clock.js';
@@ -48,7 +48,7 @@ describe('OpenStreams', () => {
 describe('ClientStreams', () => {
   it('counts bytes while they are held, and refuses what is too much, but not one alone', async () => {
     const streams = new ClientStreams(new ManualClock());
-    await streams.whileHeld(LIMITS.unansweredBytesMax + 1, async () => {
+    await streams.whileHeld(UNANSWERED_BYTES_MAX + 1, async () => {
       const more = rejection(streams.whileHeld(1, () => Promise.resolve()));
       expect((await more).reason).toBe('UNANSWERED_BYTES_EXCEEDED');
     });

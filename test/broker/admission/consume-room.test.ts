@@ -1,7 +1,7 @@
 /** A thousand consume streams, of which nobody reads any, hold no more than one broker may hold for them. */
 import { expect, it } from 'vitest';
 
-import { ConsumeRoom, type Holder } from '../../../src/broker/admission/consume-room.js';
+import { CONSUME_READS_MAX, ConsumeRoom, type Holder } from '../../../src/broker/admission/consume-room.js';
 import { LIMITS } from '../../../src/broker/base/limits.js';
 import { ManualClock } from '../manual-clock.js';
 import { BATCH_BYTES_MAX } from '../../../src/base/limits.js';
@@ -32,7 +32,7 @@ it('lets in as many as there is room for, a few in each turn, and the next when 
   for (let turn = 0; turn < 1_000; turn++) {
     inTurn = 0;
     clock.runDeferred();
-    expect(inTurn).toBeLessThanOrEqual(LIMITS.consumeReadsMax);
+    expect(inTurn).toBeLessThanOrEqual(CONSUME_READS_MAX);
   }
   expect(inside.length + 1).toBe(FIT);
   room.leave(first!);

@@ -1,18 +1,22 @@
 import { describe, expect, it } from 'vitest';
-import { FetchRoom } from '../../../src/broker/admission/fetch-room.js';
-import { LIMITS } from '../../../src/broker/base/limits.js';
+import {
+  FETCH_LEASE_MS_MAX,
+  FETCH_ROOM_BYTES,
+  FetchRoom,
+  SMALL_FETCH_BYTES,
+} from '../../../src/broker/admission/fetch-room.js';
 import { ManualClock } from '../manual-clock.js';
 import { settled, Watched } from '../outcomes.js';
 
 const LARGE_BYTES = 1_000_000;
-const WAIT_MS = 2 * LIMITS.fetchLeaseMsMax;
+const WAIT_MS = 2 * FETCH_LEASE_MS_MAX;
 
 async function full() {
   const clock = new ManualClock();
   const room = new FetchRoom(clock);
   let deliver = (): void => undefined;
-  const lease = await room.enter(LIMITS.fetchRoomBytes, 0);
-  lease!.holds(LIMITS.fetchRoomBytes, (listener) => (deliver = listener));
+  const lease = await room.enter(FETCH_ROOM_BYTES, 0);
+  lease!.holds(FETCH_ROOM_BYTES, (listener) => (deliver = listener));
   return { clock, room, deliver };
 }
 
@@ -21,7 +25,7 @@ describe('while an unread answer takes all room', () => {
     const { clock, room, deliver } = await full();
     const large = room.enter(LARGE_BYTES, WAIT_MS);
     const watched = new Watched(large);
-    expect(await room.enter(LIMITS.smallFetchBytes, 0)).toBeDefined();
+    expect(await room.enter(SMALL_FETCH_BYTES, 0)).toBeDefined();
     await settled();
     expect(watched.now.state).toBe('pending');
     deliver();
@@ -40,10 +44,10 @@ describe('while an unread answer takes all room', () => {
 
   it('it counts for a while only, and its late delivery frees nothing twice', async () => {
     const { clock, room, deliver } = await full();
-    const next = room.enter(LIMITS.fetchRoomBytes, WAIT_MS);
-    clock.advance(LIMITS.fetchLeaseMsMax);
+    const next = room.enter(FETCH_ROOM_BYTES, WAIT_MS);
+    clock.advance(FETCH_LEASE_MS_MAX);
     expect(await next).toBeDefined();
     deliver();
-    expect(room.shareBytes).toBe(LIMITS.smallFetchBytes);
+    expect(room.shareBytes).toBe(SMALL_FETCH_BYTES);
   });
 });

@@ -2,13 +2,21 @@
 import { afterEach, describe, expect, it } from 'vitest';
 
 import { CLUSTER_GROUP } from '../../../src/broker/metadata/cluster-host.js';
-import { DiskSpace } from '../../../src/broker/health/disk-space.js';
+import {
+  DISK_SPACE_LOOK_MS,
+  DISK_SPACE_RARE_LOOK_MS,
+  DiskSpace,
+  MAKE_ROOM_MS,
+  SHORT_DISK_BACKLOG_BYTES,
+} from '../../../src/broker/health/disk-space.js';
 import { LIMITS } from '../../../src/broker/base/limits.js';
 import type { TransferCause } from '../../../src/raft/messages.js';
 import { asTerm } from '../../../src/raft/types.js';
 import { ManualClock } from '../manual-clock.js';
 import { MiniCluster } from '../mini-cluster.js';
 import { rejection } from '../outcomes.js';
+import { CLIENT_WRITE_BYTES_MAX } from '../../../src/broker/health/disk-watch.js';
+import { DISK_HAND_OVERS_PER_LOOK_MAX } from '../../../src/broker/leadership/disk-hand-over.js';
 
 const RESERVE = 1_000;
 
@@ -44,7 +52,7 @@ describe('the disk space of a broker', () => {
     );
 
     async look(): Promise<boolean> {
-      this.clock.advance(LIMITS.diskSpaceLookMs);
+      this.clock.advance(DISK_SPACE_LOOK_MS);
       for (let i = 0; i < 5; i++) await Promise.resolve();
       try {
         this.space.check('n1');
@@ -86,22 +94,22 @@ describe('the disk space of a broker', () => {
   it('lets less wait for the disk, the nearer the reserve is', async () => {
     const rig = new Rig();
     rig.space.start();
-    const max = LIMITS.clientWriteBytesMax;
+    const max = CLIENT_WRITE_BYTES_MAX;
     const limits: number[] = [];
     for (const freeBytes of [2 ** 40, RESERVE + 2 ** 26, RESERVE]) {
       rig.freeBytes = freeBytes;
-      rig.clock.advance(LIMITS.diskSpaceRareLookMs);
+      rig.clock.advance(DISK_SPACE_RARE_LOOK_MS);
       await rig.look();
       limits.push(rig.space.backlogMax(max));
     }
-    expect(limits).toEqual([max, 2 ** 23, LIMITS.shortDiskBacklogBytes]);
+    expect(limits).toEqual([max, 2 ** 23, SHORT_DISK_BACKLOG_BYTES]);
   });
 
   it('lets go of what is not needed while it is short, not more often than it may', async () => {
     const rig = new Rig();
     rig.space.start();
     rig.freeBytes = 0;
-    for (let ms = 0; ms < 2 * LIMITS.makeRoomMs; ms += LIMITS.diskSpaceLookMs) await rig.look();
+    for (let ms = 0; ms < 2 * MAKE_ROOM_MS; ms += DISK_SPACE_LOOK_MS) await rig.look();
     expect(rig.roomsMade).toBe(2);
   });
 
@@ -132,7 +140,7 @@ describe('a cluster whose disks fill up', () => {
     const leader = await cluster.elected('orders', 0);
     await cluster.produced(leader, 'orders', 'before');
     for (const id of cluster.ids) cluster.disk(id).freeBytes = LIMITS.diskReserveBytes - 1;
-    await cluster.run(2 * LIMITS.diskSpaceRareLookMs);
+    await cluster.run(2 * DISK_SPACE_RARE_LOOK_MS);
     const error = await rejection(cluster.answer(cluster.produce(leader, 'orders', 'refused')));
     expect(error).toMatchObject({
       reason: 'DISK_FULL',
@@ -144,7 +152,7 @@ describe('a cluster whose disks fill up', () => {
     await cluster.run(20_000);
     expect(cluster.leaderOf('orders')).toBe(leader);
     for (const id of cluster.ids) cluster.disk(id).freeBytes = 2 * LIMITS.diskReserveBytes;
-    await cluster.run(2 * LIMITS.diskSpaceLookMs);
+    await cluster.run(2 * DISK_SPACE_LOOK_MS);
     await cluster.produced(leader, 'orders', 'after');
   });
 
@@ -179,7 +187,7 @@ describe('a cluster whose disks fill up', () => {
     const leaders = [await cluster.elected('orders', 0), await cluster.elected('orders', 1)];
     const short = cluster.ids.find((id) => !leaders.includes(id)) ?? '';
     cluster.disk(short).freeBytes = LIMITS.diskReserveBytes - 1;
-    await cluster.run(2 * LIMITS.diskSpaceRareLookMs);
+    await cluster.run(2 * DISK_SPACE_RARE_LOOK_MS);
     const { handler, broker } = cluster.at(short);
     const orders = leaders.map((from, partition) => {
       const { group } = broker.assignment('orders', partition);
@@ -205,10 +213,10 @@ describe('a cluster whose disks fill up', () => {
     const { broker } = cluster.at('n2');
     const ledByN1 = (): number => partitions.filter((each) => cluster.leaderOf('many', each) === 'n1').length;
     const before = ledByN1();
-    expect(before).toBeGreaterThan(LIMITS.diskHandOversPerLookMax);
+    expect(before).toBeGreaterThan(DISK_HAND_OVERS_PER_LOOK_MAX);
     cluster.disk('n1').freeBytes = LIMITS.diskReserveBytes - 1;
     await cluster.until(() => ledByN1() < before);
-    expect(ledByN1()).toBeGreaterThanOrEqual(before - LIMITS.diskHandOversPerLookMax);
+    expect(ledByN1()).toBeGreaterThanOrEqual(before - DISK_HAND_OVERS_PER_LOOK_MAX);
     await cluster.until(() => broker.table.countLedBy('n1') === 0);
     // Group 0 takes no records of clients.
     expect(broker.table.leaderOf(CLUSTER_GROUP)?.leader).toBeDefined();

@@ -1,9 +1,16 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { DiskSpace } from '../../../src/broker/health/disk-space.js';
-import { DiskWatch } from '../../../src/broker/health/disk-watch.js';
+import {
+  CLIENT_WRITE_BYTES_MAX,
+  DISK_STALL_MS,
+  DiskWatch,
+  REPLICA_WRITE_BYTES_MAX,
+  WRITE_BACKLOG_LOOK_MS,
+} from '../../../src/broker/health/disk-watch.js';
 import { LIMITS } from '../../../src/broker/base/limits.js';
 import { MiniCluster } from '../mini-cluster.js';
 import { ManualClock } from '../manual-clock.js';
+import { HEARTBEAT_INTERVAL_MS } from '../../../src/broker/peers/liveness.js';
 
 const PLENTY = {
   freeBytes: () => Promise.resolve(Infinity),
@@ -29,8 +36,8 @@ class Rig {
   /** Beats for `ms`; the first beat comes after `heldUpMs` too many. */
   beat(ms: number, heldUpMs = 0): void {
     this.clock.advance(heldUpMs);
-    for (let at = 0; at < ms; at += LIMITS.heartbeatIntervalMs) {
-      this.clock.advance(LIMITS.heartbeatIntervalMs);
+    for (let at = 0; at < ms; at += HEARTBEAT_INTERVAL_MS) {
+      this.clock.advance(HEARTBEAT_INTERVAL_MS);
       this.watch.beat(at === 0 ? heldUpMs : 0);
     }
   }
@@ -43,7 +50,7 @@ class Rig {
 describe('writes that pile up before the disk', () => {
   it('have further ones of clients refused, not applied, until there is room', () => {
     const rig = new Rig();
-    rig.bytes = LIMITS.clientWriteBytesMax;
+    rig.bytes = CLIENT_WRITE_BYTES_MAX;
     rig.watch.checkRoom('n1');
     rig.bytes += 1;
     expect(() => rig.watch.checkRoom('n1')).toThrow(
@@ -56,7 +63,7 @@ describe('writes that pile up before the disk', () => {
   it('hold leaders back until the disk has caught up', async () => {
     const rig = new Rig();
     expect(rig.watch.caughtUp()).toBeUndefined();
-    rig.bytes = LIMITS.replicaWriteBytesMax + 1;
+    rig.bytes = REPLICA_WRITE_BYTES_MAX + 1;
     let isCaughtUp = false;
     const caughtUp = rig.watch.caughtUp()?.then(() => {
       isCaughtUp = true;
@@ -65,7 +72,7 @@ describe('writes that pile up before the disk', () => {
     await Promise.resolve();
     expect(isCaughtUp).toBe(false);
     rig.bytes = 0;
-    rig.clock.advance(LIMITS.writeBacklogLookMs);
+    rig.clock.advance(WRITE_BACKLOG_LOOK_MS);
     await caughtUp;
     expect(isCaughtUp).toBe(true);
   });
@@ -80,7 +87,7 @@ describe('a write without an answer of the disk', () => {
     expect([rig.watch.isSlow, rig.stalls.length]).toEqual([false, 0]);
     rig.beat(60);
     expect([rig.watch.isSlow, rig.stalls.length]).toEqual([true, 0]);
-    rig.beat(LIMITS.diskStallMs);
+    rig.beat(DISK_STALL_MS);
     expect(rig.stalls).toHaveLength(1);
     rig.oldestMs = Infinity;
     rig.beat(30);
@@ -98,12 +105,12 @@ describe('a write without an answer of the disk', () => {
 
   it('does not count the time for which this process was held up, but all the rest', () => {
     const rig = new Rig();
-    const beat = (): void => rig.beat(LIMITS.heartbeatIntervalMs, 5_000);
+    const beat = (): void => rig.beat(HEARTBEAT_INTERVAL_MS, 5_000);
     beat();
     rig.submit();
-    for (let ms = 0; ms < LIMITS.diskSlowMs; ms += LIMITS.heartbeatIntervalMs) beat();
+    for (let ms = 0; ms < LIMITS.diskSlowMs; ms += HEARTBEAT_INTERVAL_MS) beat();
     expect([rig.watch.isSlow, rig.stalls.length]).toEqual([false, 0]);
-    for (let ms = LIMITS.diskSlowMs; ms <= LIMITS.diskStallMs; ms += LIMITS.heartbeatIntervalMs) beat();
+    for (let ms = LIMITS.diskSlowMs; ms <= DISK_STALL_MS; ms += HEARTBEAT_INTERVAL_MS) beat();
     expect([rig.watch.isSlow, rig.stalls.length]).toEqual([true, 1]);
   });
 });

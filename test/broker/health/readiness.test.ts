@@ -2,17 +2,17 @@
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { LeaderTable } from '../../../src/broker/base/leader-table.js';
-import { LIMITS } from '../../../src/broker/base/limits.js';
-import { Readiness } from '../../../src/broker/health/readiness.js';
+import { DISK_READY_AFTER_MS, Readiness, UNREADY_AFTER_MS } from '../../../src/broker/health/readiness.js';
 import { submitCommand } from '../../../src/broker/metadata/submit.js';
 import { ClusterState } from '../../../src/cluster/cluster-state.js';
 import { BellwetherError } from '../../../src/errors/bellwether-error.js';
 import { asGroupId, asLogIndex, asTerm, type BrokerId } from '../../../src/raft/types.js';
 import { ManualClock } from '../manual-clock.js';
 import { MiniCluster } from '../mini-cluster.js';
+import { HEARTBEAT_INTERVAL_MS } from '../../../src/broker/peers/liveness.js';
 
 const VOTERS = ['n1', 'n2', 'n3'];
-const LOST_MS = LIMITS.unreadyAfterMs;
+const LOST_MS = UNREADY_AFTER_MS;
 
 class Rig {
   readonly clock = new ManualClock();
@@ -56,8 +56,8 @@ class Rig {
 
   /** Beats go on for so long. */
   pass(ms: number): void {
-    for (let left = ms; left > 0; left -= LIMITS.heartbeatIntervalMs) {
-      this.clock.advance(Math.min(left, LIMITS.heartbeatIntervalMs));
+    for (let left = ms; left > 0; left -= HEARTBEAT_INTERVAL_MS) {
+      this.clock.advance(Math.min(left, HEARTBEAT_INTERVAL_MS));
       this.readiness.beat(0);
     }
   }
@@ -130,10 +130,10 @@ describe('without a controller', () => {
     rig.controller(undefined);
     rig.pass(LOST_MS);
     expect(rig.told).toEqual([true]);
-    rig.pass(LIMITS.heartbeatIntervalMs);
+    rig.pass(HEARTBEAT_INTERVAL_MS);
     expect([rig.reasons, rig.told]).toEqual([['NO_CONTROLLER'], [true, false]]);
     rig.controller('n3');
-    rig.pass(LIMITS.heartbeatIntervalMs);
+    rig.pass(HEARTBEAT_INTERVAL_MS);
     expect(rig.told).toEqual([true, false, true]);
   });
 });
@@ -144,11 +144,11 @@ describe('without a quorum', () => {
     rig.pass(3 * LOST_MS);
     expect(rig.told).toEqual([true]);
     rig.down.add('n2');
-    rig.pass(LOST_MS + 2 * LIMITS.heartbeatIntervalMs);
+    rig.pass(LOST_MS + 2 * HEARTBEAT_INTERVAL_MS);
     expect(rig.reasons).toEqual(['NO_CONTROLLER', 'NO_QUORUM']);
     expect(rig.readiness.causes[1]?.message).toContain('1 of 3');
     rig.down.delete('n2');
-    rig.pass(LIMITS.heartbeatIntervalMs);
+    rig.pass(HEARTBEAT_INTERVAL_MS);
     expect(rig.told).toEqual([true, false, true]);
   });
 });
@@ -170,9 +170,9 @@ describe('with a disk that does not answer', () => {
     rig.readiness.beat(0);
     expect([rig.reasons, rig.told]).toEqual([['DISK_SLOW'], [true, false]]);
     rig.disk.isSlow = false;
-    rig.pass(LIMITS.diskReadyAfterMs - LIMITS.heartbeatIntervalMs);
+    rig.pass(DISK_READY_AFTER_MS - HEARTBEAT_INTERVAL_MS);
     expect(rig.told).toEqual([true, false]);
-    rig.pass(2 * LIMITS.heartbeatIntervalMs);
+    rig.pass(2 * HEARTBEAT_INTERVAL_MS);
     expect(rig.told).toEqual([true, false, true]);
   });
 
@@ -181,7 +181,7 @@ describe('with a disk that does not answer', () => {
       rig.disk.isSlow = true;
       rig.pass(100);
       rig.disk.isSlow = false;
-      rig.pass(LIMITS.diskReadyAfterMs - 200);
+      rig.pass(DISK_READY_AFTER_MS - 200);
     }
     expect(rig.told).toEqual([true, false]);
   });

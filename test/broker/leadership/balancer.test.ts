@@ -5,12 +5,16 @@
 
 import { afterEach, describe, expect, it } from 'vitest';
 import { CLUSTER_GROUP } from '../../../src/broker/metadata/cluster-host.js';
-import { LIMITS } from '../../../src/broker/base/limits.js';
 import { submitCommand } from '../../../src/broker/metadata/submit.js';
 import type { BrokerId } from '../../../src/raft/types.js';
 import { MiniCluster } from '../mini-cluster.js';
 import { MovingPartition } from '../moving-partition.js';
 import type { LeaderBalance } from '../../../src/broker/base/broker-options.js';
+import {
+  BALANCE_MOVES_IN_FLIGHT_MAX,
+  BALANCE_MOVES_PER_SECOND_MAX,
+  BALANCE_ROUND_MS,
+} from '../../../src/broker/leadership/balancer.js';
 
 const IDS: readonly BrokerId[] = ['n1', 'n2', 'n3'];
 const COOL_DOWN_MS = 5_000;
@@ -116,11 +120,11 @@ describe('leadership that is handed back', () => {
       return astray() === 0;
     }, COOL_DOWN_MS + SOON_MS);
     expect(inFlightMost).toBeGreaterThan(0);
-    expect(inFlightMost).toBeLessThanOrEqual(LIMITS.balanceMovesInFlightMax);
+    expect(inFlightMost).toBeLessThanOrEqual(BALANCE_MOVES_IN_FLIGHT_MAX);
     const tookMs = cluster.clock.monotonicMs() - (firstMs ?? 0);
-    const rounds = Math.ceil(most / (LIMITS.balanceMovesPerSecondMax * (LIMITS.balanceRoundMs / 1_000)));
+    const rounds = Math.ceil(most / (BALANCE_MOVES_PER_SECOND_MAX * (BALANCE_ROUND_MS / 1_000)));
     // The first round is before the first move that is seen.
-    expect(tookMs).toBeGreaterThanOrEqual((rounds - 1.5) * LIMITS.balanceRoundMs);
+    expect(tookMs).toBeGreaterThanOrEqual((rounds - 1.5) * BALANCE_ROUND_MS);
   });
 
   it('follows a reassignment that only names another preferred leader', async () => {

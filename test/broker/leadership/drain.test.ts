@@ -1,10 +1,11 @@
 /** A broker that is told to stop: it hands over, takes nothing back, and leaves nobody without an answer. */
 
 import { afterEach, describe, expect, it } from 'vitest';
-import { LIMITS } from '../../../src/broker/base/limits.js';
 import { MiniCluster } from '../mini-cluster.js';
 import { rejection, Watched } from '../outcomes.js';
 import { BLOCK_MS_MAX } from '../../../src/base/limits.js';
+import { DRAIN_MS_MAX } from '../../../src/server/start-broker.js';
+import { LINGER_MS, SUCCESSOR_WAIT_MS } from '../../../src/broker/leadership/drain.js';
 
 let cluster: MiniCluster;
 
@@ -20,7 +21,7 @@ async function started(partitions = 1): Promise<string> {
   return cluster.leaderOf('orders') ?? '';
 }
 
-function depart(id: string, timeoutMs: number = LIMITS.drainMsMax) {
+function depart(id: string, timeoutMs: number = DRAIN_MS_MAX) {
   return cluster.at(id).broker.drain.run(timeoutMs);
 }
 
@@ -39,7 +40,7 @@ describe('a broker that is told to stop', () => {
     const inFlight = new Watched(cluster.produce('n1', 'orders', 'in flight'));
     const startedMs = cluster.clock.monotonicMs();
     expect(await cluster.answer(depart('n1'))).toEqual([]);
-    expect(cluster.clock.monotonicMs() - startedMs).toBeLessThan(100 + LIMITS.lingerMs);
+    expect(cluster.clock.monotonicMs() - startedMs).toBeLessThan(100 + LINGER_MS);
     expect(inFlight.now.state).toBe('resolved');
     expect(leadsAny()).toBe(false);
     const successor = await cluster.elected('orders', 0, ['n1']);
@@ -52,7 +53,7 @@ describe('a broker that is told to stop', () => {
     const done = new Watched(depart(leader));
     await cluster.until(() => raftOf(leader).role === 'follower');
     for (const id of others) cluster.disk(id).holdSyncs = true;
-    await cluster.run(LIMITS.successorWaitMs / 2);
+    await cluster.run(SUCCESSOR_WAIT_MS / 2);
     expect(done.now.state).toBe('pending');
     for (const id of others) {
       cluster.disk(id).holdSyncs = false;
@@ -69,9 +70,9 @@ describe('a broker that is told to stop', () => {
     await cluster.elected('orders', 0, [leader]);
     const error = await rejection(cluster.answer(cluster.produce(leader, 'orders', 'late')));
     expect(error.reason).toBe('NOT_LEADER');
-    await cluster.run(LIMITS.lingerMs - 10);
+    await cluster.run(LINGER_MS - 10);
     expect(done.now.state).toBe('pending');
-    await cluster.run(LIMITS.lingerMs);
+    await cluster.run(LINGER_MS);
     expect(done.now.state).toBe('resolved');
   });
 
@@ -106,7 +107,7 @@ describe('a broker that is told to stop', () => {
     await started(6);
     const startedMs = cluster.clock.monotonicMs();
     const all = await Promise.all(cluster.ids.map((id) => cluster.answer(depart(id))));
-    expect(cluster.clock.monotonicMs() - startedMs).toBeLessThan(LIMITS.successorWaitMs + 100);
+    expect(cluster.clock.monotonicMs() - startedMs).toBeLessThan(SUCCESSOR_WAIT_MS + 100);
     expect(all.flat()).toHaveLength(7);
   });
 

@@ -1,5 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { LeadershipRecorder } from '../../../src/broker/leadership/leadership-recorder.js';
+import {
+  LEADERSHIP_BATCH_MAX,
+  LEADERSHIP_REPORTS_MAX,
+  LeadershipRecorder,
+} from '../../../src/broker/leadership/leadership-recorder.js';
 import { LIMITS } from '../../../src/broker/base/limits.js';
 import type { RecordLeadership } from '../../../src/cluster/commands.js';
 import type { LeadershipReport } from '../../../src/cluster/leadership-change.js';
@@ -101,12 +105,11 @@ describe('LeadershipRecorder', () => {
   });
 
   it('keeps its batches and its queue within their bounds, and says what it dropped', async () => {
-    const { leadershipBatchMax: batch, leadershipReportsMax: max } = LIMITS;
     rig.recorder.changed(report(1));
     await rig.pass();
-    for (let group = 2; group <= max + 4; group++) rig.recorder.changed(report(group));
+    for (let group = 2; group <= LEADERSHIP_REPORTS_MAX + 4; group++) rig.recorder.changed(report(group));
     await rig.ended();
-    expect(rig.groups[1]).toEqual(Array.from({ length: batch }, (_, i) => 5 + i));
+    expect(rig.groups[1]).toEqual(Array.from({ length: LEADERSHIP_BATCH_MAX }, (_, i) => 5 + i));
     expect(rig.told).toEqual(['the history of leadership lacks changes {"dropped":3}']);
   });
 

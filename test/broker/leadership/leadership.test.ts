@@ -2,11 +2,12 @@
 
 import { afterEach, describe, expect, it } from 'vitest';
 import type { LeadershipChange } from '../../../src/cluster/leadership-change.js';
-import { LIMITS } from '../../../src/broker/base/limits.js';
 import { asGroupId, type BrokerId } from '../../../src/raft/types.js';
 import { submitCommand } from '../../../src/broker/metadata/submit.js';
 import { MiniCluster } from '../mini-cluster.js';
 import { createOrders, failover, TOPIC, toldBy, toldByAll } from '../orders-topic.js';
+import { HEARTBEAT_INTERVAL_MS } from '../../../src/broker/peers/liveness.js';
+import { FIRST_WRITE_MS_MAX } from '../../../src/broker/leadership/leadership-timeline.js';
 
 let cluster: MiniCluster;
 
@@ -73,7 +74,7 @@ describe('the history tells', () => {
       firstWriteUs: undefined,
     });
     // The last heartbeat was confirmed at most a beat and a round trip before the crash.
-    expect(change.detectUs).toBeLessThan(1_000 * (LIMITS.heartbeatIntervalMs + 5));
+    expect(change.detectUs).toBeLessThan(1_000 * (HEARTBEAT_INTERVAL_MS + 5));
     const phasesUs = (change.electUs ?? NaN) + change.commitUs;
     expect(phasesUs).toBeGreaterThan(0);
     expect(phasesUs).toBeLessThanOrEqual(1_000 * (ledMs - crashedMs) + 1);
@@ -89,7 +90,7 @@ describe('the history tells', () => {
   it('of no first write that came too late to say anything', async () => {
     await withTopic();
     await toldOf('n1');
-    await cluster.run(LIMITS.firstWriteMsMax + 1);
+    await cluster.run(FIRST_WRITE_MS_MAX + 1);
     await cluster.produced('n1', TOPIC, 'much later');
     await cluster.run(500);
     expect((await toldOf('n1')).firstWriteUs).toBeUndefined();
@@ -203,7 +204,7 @@ describe('the history tells', () => {
     await cluster.until(() =>
       led.every((partition) => toldBy(cluster, 'n2', partition)?.cause === 'CONNECTION_LOST'),
     );
-    await cluster.run(2 * LIMITS.firstWriteMsMax);
+    await cluster.run(2 * FIRST_WRITE_MS_MAX);
     for (const id of ['n2', 'n3']) {
       // What nobody wrote to is forgotten with the next write that anybody acknowledges.
       const partition = led.find((each) => cluster.leaderOf(TOPIC, each) === id);

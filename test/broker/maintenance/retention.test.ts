@@ -6,6 +6,7 @@ import type { TopicOverrides } from '../../../src/cluster/topic-config.js';
 import { MiniCluster } from '../mini-cluster.js';
 import { rejection } from '../outcomes.js';
 import { ask } from '../../service/tester.js';
+import { REPLICA_LAG_MS_MAX } from '../../../src/broker/multiraft/in-sync.js';
 
 const TIMEOUT_MS = 5_000;
 /** A pass of retention, whenever the last one was. */
@@ -107,7 +108,7 @@ it('refuses acks all while fewer replicas are in sync than asked for, and only t
   await cluster.answer(append());
   const follower = cluster.ids.find((id) => id !== leader) ?? '';
   cluster.crash(follower);
-  await cluster.run(LIMITS.replicaLagMsMax + 1_000);
+  await cluster.run(REPLICA_LAG_MS_MAX + 1_000);
   const refusal = await rejection(append());
   expect(refusal).toMatchObject({
     reason: 'NOT_ENOUGH_REPLICAS',
@@ -116,6 +117,6 @@ it('refuses acks all while fewer replicas are in sync than asked for, and only t
   });
   await cluster.answer(cluster.produce(leader, 't', 'x', 'leader'));
   await cluster.restart(follower);
-  await cluster.run(LIMITS.replicaLagMsMax);
+  await cluster.run(REPLICA_LAG_MS_MAX);
   await cluster.answer(append());
 });

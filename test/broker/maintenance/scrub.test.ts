@@ -1,9 +1,8 @@
 /** The scrub finds damage that no reader has met, and leaves alone what the log no longer has. */
 import { expect, it } from 'vitest';
 
-import { LIMITS } from '../../../src/broker/base/limits.js';
 import { Repairs, type Replica } from '../../../src/broker/maintenance/repairs.js';
-import { Scrub } from '../../../src/broker/maintenance/scrub.js';
+import { Scrub, SCRUB_FIRST_MS } from '../../../src/broker/maintenance/scrub.js';
 import { asGroupId } from '../../../src/raft/types.js';
 import { FaultyDisk, settle } from '../../storage/faulty-file-system.js';
 import { entry, GroupWriter, openJournal, snapshotOf } from '../../storage/journal-harness.js';
@@ -56,7 +55,7 @@ it('mends what the log has, and does not miss what was deleted before it', async
     },
   });
   scrub.start();
-  clock.advance(LIMITS.scrubFirstMs);
+  clock.advance(SCRUB_FIRST_MS);
   for (let i = 0; i < 100; i++) {
     await settle();
     clock.advance(1_000);

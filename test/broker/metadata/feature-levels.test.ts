@@ -1,7 +1,7 @@
 /** A release may be undone until the feature level has risen, and nobody is left behind when it does. */
 
 import { describe, expect, it } from 'vitest';
-import { FeatureLevels } from '../../../src/broker/metadata/feature-levels.js';
+import { FEATURE_LEVEL_RETRY_MS, FeatureLevels } from '../../../src/broker/metadata/feature-levels.js';
 import { LIMITS } from '../../../src/broker/base/limits.js';
 import { ClusterState } from '../../../src/cluster/cluster-state.js';
 import type { BrokerId } from '../../../src/raft/types.js';
@@ -158,7 +158,7 @@ describe('the feature level of a cluster', () => {
     await rig.after(0);
     await rig.after(0);
     rig.folderIsFull = false;
-    await rig.after(LIMITS.featureLevelRetryMs - 1);
+    await rig.after(FEATURE_LEVEL_RETRY_MS - 1);
     expect(rig.folder).toEqual([]);
     await rig.after(1);
     await rig.after(1_000);

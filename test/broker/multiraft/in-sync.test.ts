@@ -1,10 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { InSyncReplicas } from '../../../src/broker/multiraft/in-sync.js';
-import { LIMITS } from '../../../src/broker/base/limits.js';
+import { InSyncReplicas, REPLICA_LAG_MS_MAX } from '../../../src/broker/multiraft/in-sync.js';
 import { ENTRY_KIND } from '../../../src/raft/types.js';
 import { Replica } from '../replica.js';
 
-const LAG_MS = LIMITS.replicaLagMsMax;
+const LAG_MS = REPLICA_LAG_MS_MAX;
 
 class Rig extends Replica {
   readonly replicas = new InSyncReplicas();

@@ -1,6 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { LIMITS } from '../../../src/broker/base/limits.js';
-import { Outbox, type OutboxEvents } from '../../../src/broker/multiraft/outbox.js';
+import {
+  Outbox,
+  type OutboxEvents,
+  PEER_MESSAGE_BYTES_MAX,
+  PEER_MESSAGE_GROUPS_MAX,
+} from '../../../src/broker/multiraft/outbox.js';
 import { VoteExchange } from '../../../src/broker/multiraft/vote-exchange.js';
 import { BrokerMetrics } from '../../../src/metrics/broker-metrics.js';
 import { asGroupId, asLogIndex, asTerm, ENTRY_KIND } from '../../../src/raft/types.js';
@@ -84,7 +88,7 @@ describe('Outbox', () => {
 
   it('begins a new message when payloads would exceed the bound, and keeps the order', () => {
     const rig = new Rig();
-    const third = Math.ceil(LIMITS.peerMessageBytesMax / 3);
+    const third = Math.ceil(PEER_MESSAGE_BYTES_MAX / 3);
     for (const group of [1, 2, 3, 4]) rig.addAppend(group, third);
     rig.outbox.flush();
     expect(rig.groups).toEqual([
@@ -95,9 +99,9 @@ describe('Outbox', () => {
 
   it('fills a message to the bound exactly, and sends one larger append alone', () => {
     const rig = new Rig();
-    rig.addAppend(1, LIMITS.peerMessageBytesMax - 10);
+    rig.addAppend(1, PEER_MESSAGE_BYTES_MAX - 10);
     rig.addAppend(2, 10);
-    rig.addAppend(3, LIMITS.peerMessageBytesMax + 1);
+    rig.addAppend(3, PEER_MESSAGE_BYTES_MAX + 1);
     rig.addAppend(4, 0);
     rig.outbox.flush();
     expect(rig.groups).toEqual([[1, 2], [3], [4]]);
@@ -105,12 +109,12 @@ describe('Outbox', () => {
 
   it('asks for the votes of more groups than one message may hold in several', () => {
     const { outbox, transport } = new Rig();
-    for (let group = 1; group <= LIMITS.peerMessageGroupsMax + 1; group++) {
+    for (let group = 1; group <= PEER_MESSAGE_GROUPS_MAX + 1; group++) {
       const request = voteRequest({ from: 'n1', to: 'n2', term: 1, last: [0, 0] });
       outbox.add(asGroupId(group), request);
     }
     outbox.flush();
-    expect(transport.votes.map(({ requests }) => requests.length)).toEqual([LIMITS.peerMessageGroupsMax, 1]);
+    expect(transport.votes.map(({ requests }) => requests.length)).toEqual([PEER_MESSAGE_GROUPS_MAX, 1]);
   });
 
   it('brings a vote back into the call that asked for it, and sends no message', async () => {

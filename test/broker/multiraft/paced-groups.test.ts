@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { LIMITS } from '../../../src/broker/base/limits.js';
-import { PacedGroups } from '../../../src/broker/multiraft/paced-groups.js';
+import { PacedGroups, SETTLE_MS_MAX } from '../../../src/broker/multiraft/paced-groups.js';
 import { Workload } from '../../../src/broker/base/workload.js';
 import { asGroupId, type GroupId } from '../../../src/raft/types.js';
 import { ManualClock } from '../manual-clock.js';
@@ -45,7 +45,7 @@ describe('PacedGroups', () => {
   it('waits for those that do not settle, but not for ever', () => {
     const { paced, seen, clock } = rig(() => false);
     paced.add(GROUPS);
-    clock.advance(LIMITS.settleMsMax - lookMs);
+    clock.advance(SETTLE_MS_MAX - lookMs);
     expect(seen).toHaveLength(atOnceMax);
     clock.advance(2 * lookMs);
     expect(seen.length).toBeGreaterThan(atOnceMax);

@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { LIMITS } from '../../../src/broker/base/limits.js';
 import { BrokerMetrics } from '../../../src/metrics/broker-metrics.js';
 import { Outbox } from '../../../src/broker/multiraft/outbox.js';
-import { Scheduler } from '../../../src/broker/multiraft/scheduler.js';
+import { REST_MS, Scheduler } from '../../../src/broker/multiraft/scheduler.js';
 import type { JournalListener } from '../../../src/storage/journal/journal-options.js';
 import { append, entry } from '../../raft/make.js';
 import { ManualClock } from '../manual-clock.js';
@@ -71,7 +70,7 @@ function follower() {
 describe('a pass of the ready loop', () => {
   it('waits for nothing when the loop was at rest, and for other input soon after another pass', () => {
     const { clock, scheduler } = follower();
-    for (const restMs of [2 * LIMITS.restMs, LIMITS.restMs / 2, 2 * LIMITS.restMs]) {
+    for (const restMs of [2 * REST_MS, REST_MS / 2, 2 * REST_MS]) {
       clock.advance(restMs);
       scheduler.wakeOutbox();
       clock.runDeferred();

@@ -1,8 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import { LIMITS } from '../../../src/broker/base/limits.js';
 import { Rig } from '../liveness-rig.js';
-
-const { heartbeatIntervalMs, heartbeatTimeoutMsMin, heartbeatTimeoutMsMax, silenceHalfLifeMs } = LIMITS;
+import { HEARTBEAT_INTERVAL_MS, IDLE_HEARTBEAT_INTERVAL_MS } from '../../../src/broker/peers/liveness.js';
+import {
+  FALSE_ALARM_FACTOR,
+  FALSE_ALARM_HALF_LIFE_MS,
+  HEARTBEAT_TIMEOUT_FACTOR,
+  HEARTBEAT_TIMEOUT_MS_MIN,
+  SILENCE_HALF_LIFE_MS,
+} from '../../../src/broker/peers/adaptive-timeout.js';
 
 describe('how long Liveness waits for a silent peer', () => {
   /** Time until the peer is suspected that answers no more. */
@@ -10,7 +16,7 @@ describe('how long Liveness waits for a silent peer', () => {
     const downs = rig.downs.length;
     rig.answers = false;
     const silentMs = rig.clock.monotonicMs();
-    rig.clock.advance(2 * heartbeatTimeoutMsMax);
+    rig.clock.advance(2 * LIMITS.heartbeatTimeoutMsMax);
     expect(rig.downs).toHaveLength(downs + 1);
     rig.answers = true;
     return rig.downs.at(-1)!.atMs - silentMs;
@@ -21,12 +27,12 @@ describe('how long Liveness waits for a silent peer', () => {
     rig.answers = false;
     rig.clock.advance(ms);
     rig.answers = true;
-    rig.clock.advance(heartbeatIntervalMs + rig.delayMs);
+    rig.clock.advance(HEARTBEAT_INTERVAL_MS + rig.delayMs);
   }
 
   const quiet = (): Rig => {
     const rig = new Rig().connect();
-    rig.clock.advance(4 * silenceHalfLifeMs);
+    rig.clock.advance(4 * SILENCE_HALF_LIFE_MS);
     return rig;
   };
 
@@ -57,17 +63,17 @@ describe('how long Liveness waits for a silent peer', () => {
     const rig = quiet();
     stall(rig, 210);
     expect(rig.downs).toHaveLength(1);
-    const stalledMs = 210 + rig.delayMs + 2 * heartbeatIntervalMs;
-    expect(patienceMs(rig)).toBeLessThanOrEqual(LIMITS.falseAlarmFactor * stalledMs + heartbeatIntervalMs);
-    rig.clock.advance(2 * LIMITS.falseAlarmHalfLifeMs);
-    expect(patienceMs(rig)).toBeLessThanOrEqual(heartbeatTimeoutMsMin + heartbeatIntervalMs);
+    const stalledMs = 210 + rig.delayMs + 2 * HEARTBEAT_INTERVAL_MS;
+    expect(patienceMs(rig)).toBeLessThanOrEqual(FALSE_ALARM_FACTOR * stalledMs + HEARTBEAT_INTERVAL_MS);
+    rig.clock.advance(2 * FALSE_ALARM_HALF_LIFE_MS);
+    expect(patienceMs(rig)).toBeLessThanOrEqual(HEARTBEAT_TIMEOUT_MS_MIN + HEARTBEAT_INTERVAL_MS);
   });
 
   it('learns nothing from a peer that was gone for longer than the longest timeout', () => {
     const rig = quiet();
     stall(rig, 5_000);
     expect([rig.up, rig.downs.length]).toEqual([true, 1]);
-    expect(patienceMs(rig)).toBeLessThanOrEqual(heartbeatTimeoutMsMin + heartbeatIntervalMs);
+    expect(patienceMs(rig)).toBeLessThanOrEqual(HEARTBEAT_TIMEOUT_MS_MIN + HEARTBEAT_INTERVAL_MS);
   });
 
   it('beats half as often for a broker that has nothing to write, and waits for a peer accordingly', () => {
@@ -77,12 +83,12 @@ describe('how long Liveness waits for a silent peer', () => {
       rig.clock.advance(ms);
       return rig.sent.length - before;
     };
-    expect(beatsIn(10 * heartbeatIntervalMs)).toBe(10);
+    expect(beatsIn(10 * HEARTBEAT_INTERVAL_MS)).toBe(10);
     rig.idle = true;
-    rig.clock.advance(2 * LIMITS.idleHeartbeatIntervalMs);
-    expect(beatsIn(10 * LIMITS.idleHeartbeatIntervalMs)).toBe(10);
+    rig.clock.advance(2 * IDLE_HEARTBEAT_INTERVAL_MS);
+    expect(beatsIn(10 * IDLE_HEARTBEAT_INTERVAL_MS)).toBe(10);
     expect(rig.downs).toEqual([]);
-    expect(patienceMs(rig)).toBeLessThanOrEqual(heartbeatTimeoutMsMax + LIMITS.idleHeartbeatIntervalMs);
+    expect(patienceMs(rig)).toBeLessThanOrEqual(LIMITS.heartbeatTimeoutMsMax + IDLE_HEARTBEAT_INTERVAL_MS);
   });
 
   it('learns no more from one that answers all at once what was sent to it meanwhile', () => {
@@ -92,33 +98,31 @@ describe('how long Liveness waits for a silent peer', () => {
     rig.clock.advance(900);
     for (const sequence of rig.sent.slice(from)) rig.liveness.confirmed('n2', sequence);
     rig.answers = true;
-    rig.clock.advance(4 * heartbeatIntervalMs);
+    rig.clock.advance(4 * HEARTBEAT_INTERVAL_MS);
     expect([rig.up, rig.downs.length]).toEqual([true, 1]);
-    expect(patienceMs(rig)).toBeLessThanOrEqual(heartbeatTimeoutMsMin + heartbeatIntervalMs);
+    expect(patienceMs(rig)).toBeLessThanOrEqual(HEARTBEAT_TIMEOUT_MS_MIN + HEARTBEAT_INTERVAL_MS);
   });
 
   it('forgets a stall in time, and waits no longer than the longest timeout whatever it saw', () => {
     const rig = quiet();
     for (const ms of [60, 120, 210, 300]) stall(rig, ms);
     expect(rig.downs).toEqual([]);
-    expect(patienceMs(rig)).toBeLessThanOrEqual(heartbeatTimeoutMsMax + heartbeatIntervalMs);
-    rig.clock.advance(4 * silenceHalfLifeMs);
-    expect(patienceMs(rig)).toBeLessThanOrEqual(heartbeatTimeoutMsMin + heartbeatIntervalMs);
+    expect(patienceMs(rig)).toBeLessThanOrEqual(LIMITS.heartbeatTimeoutMsMax + HEARTBEAT_INTERVAL_MS);
+    rig.clock.advance(4 * SILENCE_HALF_LIFE_MS);
+    expect(patienceMs(rig)).toBeLessThanOrEqual(HEARTBEAT_TIMEOUT_MS_MIN + HEARTBEAT_INTERVAL_MS);
   });
 
   it('does not learn from its own lag, also when an answer is read before the first beat after it', () => {
     const rig = quiet();
     rig.answers = false;
-    rig.clock.advance(heartbeatIntervalMs);
+    rig.clock.advance(HEARTBEAT_INTERVAL_MS);
     rig.clock.hang(220);
     rig.liveness.confirmed('n2', rig.sent.at(-1)!);
     rig.answers = true;
-    rig.clock.advance(10 * heartbeatIntervalMs);
+    rig.clock.advance(10 * HEARTBEAT_INTERVAL_MS);
     expect(rig.downs).toEqual([]);
     // What it takes for the silence is what the last beat saw, and one interval.
-    const silentMs = 2 * heartbeatIntervalMs;
-    expect(patienceMs(rig)).toBeLessThanOrEqual(
-      LIMITS.heartbeatTimeoutFactor * silentMs + heartbeatIntervalMs,
-    );
+    const silentMs = 2 * HEARTBEAT_INTERVAL_MS;
+    expect(patienceMs(rig)).toBeLessThanOrEqual(HEARTBEAT_TIMEOUT_FACTOR * silentMs + HEARTBEAT_INTERVAL_MS);
   });
 });

@@ -1,14 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { LIMITS } from '../../../src/broker/base/limits.js';
 import { Rig } from '../liveness-rig.js';
-
-const {
-  heartbeatIntervalMs,
-  heartbeatTimeoutMsMin,
-  heartbeatTimeoutMsMax,
-  silenceHalfLifeMs,
-  streamGraceMs,
-} = LIMITS;
+import { HEARTBEAT_INTERVAL_MS } from '../../../src/broker/peers/liveness.js';
+import {
+  HEARTBEAT_TIMEOUT_MS_MIN,
+  SILENCE_HALF_LIFE_MS,
+} from '../../../src/broker/peers/adaptive-timeout.js';
 
 describe('Liveness', () => {
   it('takes a link for up only when both streams are open and a heartbeat came back', () => {
@@ -71,12 +68,12 @@ describe('Liveness', () => {
       rig.clock.advance(1_000);
       rig.answers = false;
       rig.liveness.heartbeatStreamRenewing('n2');
-      rig.clock.advance(streamGraceMs - 1);
+      rig.clock.advance(LIMITS.streamGraceMs - 1);
       expect(rig.up).toBe(true);
       rig.liveness.heartbeatStream('n2', stands);
-      rig.clock.advance(heartbeatTimeoutMsMin / 2);
+      rig.clock.advance(HEARTBEAT_TIMEOUT_MS_MIN / 2);
       expect(rig.up).toBe(stands);
-      rig.clock.advance(2 * heartbeatTimeoutMsMax);
+      rig.clock.advance(2 * LIMITS.heartbeatTimeoutMsMax);
       expect(rig.downs).toMatchObject([{ cause: stands ? 'HEARTBEAT_MISSED' : 'CONNECTION_LOST' }]);
     }
   });
@@ -86,36 +83,36 @@ describe('Liveness', () => {
     rig.clock.advance(1_000);
     rig.answers = false;
     rig.liveness.heartbeatStreamRenewing('n2');
-    rig.clock.advance(streamGraceMs + heartbeatIntervalMs);
+    rig.clock.advance(LIMITS.streamGraceMs + HEARTBEAT_INTERVAL_MS);
     expect(rig.downs).toMatchObject([{ cause: 'HEARTBEAT_MISSED' }]);
   });
 
   it('suspects a silent peer when the newest confirmed heartbeat was sent a timeout ago', () => {
     const rig = new Rig().connect();
-    rig.clock.advance(4 * silenceHalfLifeMs);
+    rig.clock.advance(4 * SILENCE_HALF_LIFE_MS);
     rig.answers = false;
     const silentMs = rig.clock.monotonicMs();
-    rig.clock.advance(2 * heartbeatTimeoutMsMax);
+    rig.clock.advance(2 * LIMITS.heartbeatTimeoutMsMax);
     const [down] = rig.downs;
     expect(down?.cause).toBe('HEARTBEAT_MISSED');
-    expect(down!.atMs - silentMs).toBeGreaterThan(heartbeatTimeoutMsMin - heartbeatIntervalMs);
-    expect(down!.atMs - silentMs).toBeLessThanOrEqual(heartbeatTimeoutMsMin + heartbeatIntervalMs);
+    expect(down!.atMs - silentMs).toBeGreaterThan(HEARTBEAT_TIMEOUT_MS_MIN - HEARTBEAT_INTERVAL_MS);
+    expect(down!.atMs - silentMs).toBeLessThanOrEqual(HEARTBEAT_TIMEOUT_MS_MIN + HEARTBEAT_INTERVAL_MS);
   });
 
   it('counts a link as down whose answers are older than the timeout, measured from sending', () => {
     const rig = new Rig();
-    rig.delayMs = heartbeatTimeoutMsMax + 1;
+    rig.delayMs = LIMITS.heartbeatTimeoutMsMax + 1;
     rig.liveness.start();
     rig.liveness.dataStream('n2', true);
     rig.liveness.heartbeatStream('n2', true);
-    rig.clock.advance(10 * heartbeatTimeoutMsMax);
+    rig.clock.advance(10 * LIMITS.heartbeatTimeoutMsMax);
     expect([rig.up, rig.ups]).toEqual([false, []]);
   });
 
   it('counts a link that carries only one way as down: what is heard of the peer does not matter', () => {
     const rig = new Rig().connect();
     rig.answers = false;
-    rig.clock.advance(2 * heartbeatTimeoutMsMax);
+    rig.clock.advance(2 * LIMITS.heartbeatTimeoutMsMax);
     rig.liveness.confirmed('n2', 0);
     rig.liveness.confirmed('n2', 1_000_000);
     expect(rig.up).toBe(false);
@@ -123,21 +120,21 @@ describe('Liveness', () => {
 
   it('suspects nobody for the time that its own event loop hung', () => {
     const rig = new Rig().connect();
-    rig.clock.advance(10 * heartbeatIntervalMs);
+    rig.clock.advance(10 * HEARTBEAT_INTERVAL_MS);
     rig.clock.hang(5_000);
-    rig.clock.advance(10 * heartbeatIntervalMs);
+    rig.clock.advance(10 * HEARTBEAT_INTERVAL_MS);
     expect(rig.downs).toEqual([]);
   });
 
   it('suspects nobody when an old answer is read before the first beat after a hang', () => {
     const rig = new Rig().connect();
     rig.answers = false;
-    rig.clock.advance(2 * heartbeatIntervalMs);
+    rig.clock.advance(2 * HEARTBEAT_INTERVAL_MS);
     const [last] = rig.sent.slice(-1);
     rig.clock.hang(5_000);
     rig.liveness.confirmed('n2', last!);
     rig.answers = true;
-    rig.clock.advance(10 * heartbeatIntervalMs);
+    rig.clock.advance(10 * HEARTBEAT_INTERVAL_MS);
     expect(rig.downs).toEqual([]);
   });
 
@@ -148,7 +145,7 @@ describe('Liveness', () => {
     rig.liveness.heartbeatStream('n2', true);
     rig.liveness.confirmed('n2', rig.sent.at(-1)!);
     rig.answers = false;
-    rig.clock.advance(2 * heartbeatTimeoutMsMax);
+    rig.clock.advance(2 * LIMITS.heartbeatTimeoutMsMax);
     expect(rig.downs.map(({ cause }) => cause)).toContain('HEARTBEAT_MISSED');
   });
 
@@ -158,7 +155,7 @@ describe('Liveness', () => {
       rig.liveness.stop();
     };
     rig.answers = false;
-    rig.clock.advance(2 * heartbeatTimeoutMsMax);
+    rig.clock.advance(2 * LIMITS.heartbeatTimeoutMsMax);
     expect(rig.downs).toHaveLength(1);
     expect(rig.clock.pendingTimers).toBe(0);
     const sent = rig.sent.length;
@@ -182,7 +179,7 @@ describe('Liveness', () => {
     rig.liveness.dataStream('n2', true);
     rig.liveness.heartbeatStream('n2', true);
     rig.liveness.confirmed('n2', sent);
-    rig.clock.advance(10 * heartbeatTimeoutMsMax);
+    rig.clock.advance(10 * LIMITS.heartbeatTimeoutMsMax);
     expect([rig.up, rig.liveness.reaches('n2'), rig.sent.length]).toEqual([false, false, sent]);
     rig.liveness.remove('n2');
     expect(rig.downs).toHaveLength(1);

@@ -5,6 +5,7 @@ import { BATCH_CRC_START, BATCH_FIELD, readBatchHeader, viewOf } from '../../../
 import { crc32c } from '../../../src/base/crc32c.js';
 import { BAD_TOPICS, batchOf, BROKERS, failure, refusedField, text, Wire } from './wire.js';
 import { BATCH_BYTES_MAX, LISTED_RECORDS_MAX, FETCH_RECORDS_MAX } from '../../../src/base/limits.js';
+import { FETCH_WAIT_MS_MAX } from '../../../src/service/records/records.js';
 
 let wire: Wire;
 let topics = 0;
@@ -179,7 +180,7 @@ describe('Fetch', () => {
     ['max_bytes', { maxBytes: -1 }],
     ['max_bytes', { maxBytes: LIMITS.fetchBytesMax + 1 }],
     ['max_wait_ms', { maxWaitMs: -1 }],
-    ['max_wait_ms', { maxWaitMs: LIMITS.fetchWaitMsMax + 1 }],
+    ['max_wait_ms', { maxWaitMs: FETCH_WAIT_MS_MAX + 1 }],
     ['format', { format: 9 as FetchFormat }],
   ])('refuses %s out of its bounds', async (field, request) => {
     expect(await refusedField(wire.at('n1').fetch({ topic: 'orders', ...request }))).toBe(field);

@@ -10,10 +10,11 @@ import { BellwetherError } from '../../../src/errors/bellwether-error.js';
 import type { Replication, ReplicationReply, SnapshotReply } from '../../../src/raft/messages.js';
 import { asGroupId, asLogIndex, asTerm } from '../../../src/raft/types.js';
 import {
-  repliesFromWire,
-  repliesToWire,
   replicationFromWire,
   replicationToWire,
+  repliesFromWire,
+  repliesToWire,
+  SNAPSHOT_CHUNK_BYTES_MAX,
 } from '../../../src/rpc/peers/convert-snapshot.js';
 import { append, entry } from '../../raft/make.js';
 
@@ -80,11 +81,11 @@ describe('chunks of snapshots', () => {
   });
 
   it('may be as large as the bound, and no larger', () => {
-    const totalBytes = 2 * LIMITS.snapshotChunkBytesMax;
+    const totalBytes = 2 * SNAPSHOT_CHUNK_BYTES_MAX;
     const fits = { ...sent([chunk('')]).snapshots[0]!, totalBytes };
-    fits.chunk = new Uint8Array(LIMITS.snapshotChunkBytesMax);
+    fits.chunk = new Uint8Array(SNAPSHOT_CHUNK_BYTES_MAX);
     expect(replicationFromWire('n1', 'n2', { appends: [], snapshots: [fits] })).toHaveLength(1);
-    const over = new Uint8Array(LIMITS.snapshotChunkBytesMax + 1);
+    const over = new Uint8Array(SNAPSHOT_CHUNK_BYTES_MAX + 1);
     expect(refusalOf({ totalBytes, chunk: over }).metadata['field']).toBe('chunk');
   });
 

@@ -5,6 +5,7 @@ import { PartitionLog } from '../../../src/log/partition-log.js';
 import { MiniCluster } from '../../broker/mini-cluster.js';
 import { rejection } from '../../broker/outcomes.js';
 import { ask } from '../tester.js';
+import { CONSUMER_GROUP_BYTES_MAX } from '../../../src/broker/partition/partition-host.js';
 
 const TIMEOUT_MS = 5_000;
 const REF = { topic: 't', partition: 0 };
@@ -58,7 +59,7 @@ it('one is deleted on every replica, generation and all, and after a restart it 
 
 it('a new one is refused where there are too many; those that are there go on', async () => {
   await commit('first');
-  vi.spyOn(PartitionLog.prototype, 'consumerGroupBytes', 'get').mockReturnValue(LIMITS.consumerGroupBytesMax);
+  vi.spyOn(PartitionLog.prototype, 'consumerGroupBytes', 'get').mockReturnValue(CONSUMER_GROUP_BYTES_MAX);
   onTestFinished(() => void vi.restoreAllMocks());
   for (const via of cluster.ids) {
     expect(await rejection(commit('second', via))).toMatchObject({ reason: 'TOO_MANY_CONSUMER_GROUPS' });

@@ -1,10 +1,14 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { LIMITS } from '../../../src/broker/base/limits.js';
-import { ProduceLanes, type ProduceOutcome } from '../../../src/service/records/produce-lanes.js';
+import {
+  PRODUCE_STREAM_REQUESTS_MAX,
+  ProduceLanes,
+  type ProduceOutcome,
+} from '../../../src/service/records/produce-lanes.js';
 import type { Acks } from '../../../src/broker/partition/partition-host.js';
 import { BellwetherError } from '../../../src/errors/bellwether-error.js';
 import { encodeRecordBatch } from '../../../src/records/batch-encode.js';
 import { MiniCluster } from '../../broker/mini-cluster.js';
+import { UNANSWERED_BYTES_MAX } from '../../../src/broker/admission/client-streams.js';
 
 let cluster: MiniCluster;
 
@@ -121,7 +125,7 @@ describe('ProduceLanes', () => {
   it('is full from so many requests on, and no more once they are answered', async () => {
     const { leader, client } = await led();
     holdFollowers(leader, true);
-    for (let i = 0; i < LIMITS.produceStreamRequestsMax - 1; i++) client.send();
+    for (let i = 0; i < PRODUCE_STREAM_REQUESTS_MAX - 1; i++) client.send();
     expect(client.lanes.isFull).toBe(false);
     client.send();
     expect(client.lanes.isFull).toBe(true);
@@ -133,7 +137,7 @@ describe('ProduceLanes', () => {
   it('is refused what is more than the whole broker may hold, and counts it no longer than it waits', async () => {
     const { leader, client } = await led();
     const { streams } = cluster.at(leader).broker;
-    await streams.whileHeld(LIMITS.unansweredBytesMax, async () => {
+    await streams.whileHeld(UNANSWERED_BYTES_MAX, async () => {
       client.send();
       expect(await client.answered()).toEqual(['UNANSWERED_BYTES_EXCEEDED']);
     });

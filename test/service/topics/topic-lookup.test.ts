@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { LIMITS } from '../../../src/broker/base/limits.js';
 import { MiniCluster } from '../../broker/mini-cluster.js';
 import { ask } from '../tester.js';
+import { HEARTBEAT_INTERVAL_MS } from '../../../src/broker/peers/liveness.js';
 
 async function rig() {
   const cluster = await MiniCluster.start();
@@ -22,6 +22,6 @@ it('a client that asks before the broker has noticed the death of the leader is 
 
 it('a leader that lives is named before the next regular heartbeat', async () => {
   const { cluster, lookUp } = await rig();
-  const found = await cluster.answer(lookUp(), LIMITS.heartbeatIntervalMs / 5);
+  const found = await cluster.answer(lookUp(), HEARTBEAT_INTERVAL_MS / 5);
   expect(found).toMatchObject([{ partitions: [{ leader: 'n1' }] }]);
 });
