@@ -10,6 +10,7 @@ import { ClientStream } from './client-stream.js';
 import type { SimProcess } from './process.js';
 import type { Random } from './random.js';
 import { OUTSIDE, type Owner, type Scheduler } from './scheduler.js';
+import { ClientState } from '../src/service/admission/client-state.js';
 
 /** Mean one-way delay between a client and a broker. */
 const DELAY_MS = 0.4;
@@ -98,7 +99,7 @@ export class ClientPort {
   }
 
   #serviceOf(broker: Broker): Service {
-    const service = this.#services.get(broker) ?? createService(broker);
+    const service = this.#services.get(broker) ?? createService(broker, new ClientState(broker));
     this.#services.set(broker, service);
     return service;
   }

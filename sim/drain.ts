@@ -2,7 +2,7 @@
 
 import type { Machine } from './machine.js';
 import type { World } from './world.js';
-import { DRAIN_MS_MAX } from '../src/server/start-broker.js';
+import { DRAIN_MS_MAX } from '../src/broker/leadership/drain.js';
 
 /**
  * Tells the machine's broker to stop; `ended` runs once it has. What kills it meanwhile cuts that off.

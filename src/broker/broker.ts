@@ -8,15 +8,12 @@
 import { GroupRegistry } from '../groups/group-registry.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import type { PartitionAssignment } from '../cluster/cluster-types.js';
-import { ForgottenError } from '../raft/forgotten.js';
 import type { Message } from '../raft/messages.js';
 import { asLogIndex, type BrokerId, type GroupId } from '../raft/types.js';
 import { Announcer } from './leadership/announcer.js';
 import { Balancer } from './leadership/balancer.js';
 import type { BrokerOptions, BrokerParts, Decompress } from './base/broker-options.js';
-import { Callers } from './admission/callers.js';
-import { ClientStreams } from './admission/client-streams.js';
-import { CLUSTER_GROUP, CLUSTER_SUBJECT, ClusterHost } from './metadata/cluster-host.js';
+import { CLUSTER_GROUP, CLUSTER_SUBJECT, type ClusterEvents, ClusterHost } from './metadata/cluster-host.js';
 import { type DiskWatch, diskWatchOf } from './health/disk-watch.js';
 import { Drain } from './leadership/drain.js';
 import { PeerCalls } from './peers/peer-calls.js';
@@ -25,25 +22,20 @@ import { FeatureLevels } from './metadata/feature-levels.js';
 import { RaftGroupFactory, type GroupSpec } from './multiraft/raft-group-factory.js';
 import { RaftGroupEvents } from './raft-group-events.js';
 import type { RaftGroup } from './multiraft/raft-group.js';
-import { UnknownFormError, unknownFormIn } from './base/known-forms.js';
 import { LeaderTable } from './base/leader-table.js';
-import { diverged, type Leaving, outgrown } from './health/leaving.js';
 import { LIMITS } from './base/limits.js';
 import { BrokerMetrics } from '../metrics/broker-metrics.js';
 import { MetadataFollower } from './metadata-follower.js';
-import { HeldWrites } from './leadership/held-writes.js';
 import { Liveness } from './peers/liveness.js';
 import { Outbox } from './multiraft/outbox.js';
 import { Parking } from './multiraft/parking.js';
 import type { PartitionHost } from './partition/partition-host.js';
 import type { Partitions } from './partition/partitions.js';
 import { type Peers, peersOf } from './peers/peers.js';
-import { allOf, type Leadership, leadershipOf } from './leadership/leadership.js';
+import { type Leadership, leadershipOf } from './leadership/leadership.js';
 import type { LeaderAnnouncement, PeerTransport } from './base/peer-port.js';
-import { ProducerIds } from './metadata/producer-ids.js';
 import { Readiness } from './health/readiness.js';
 import { Repairs, type Replica, replicaOf } from './maintenance/repairs.js';
-import { RecordChecks } from './partition/record-checks.js';
 import {
   asDefect,
   hasFailed,
@@ -53,11 +45,13 @@ import {
   type Subject,
   unknownPartition,
 } from './base/errors.js';
+import { BrokerListeners } from './listeners.js';
 import { Scheduler } from './multiraft/scheduler.js';
 import { Scrub } from './maintenance/scrub.js';
 import { submitCommand } from './metadata/submit.js';
 import { VoteExchange } from './multiraft/vote-exchange.js';
 import { Workload } from './base/workload.js';
+import { RaftDispatcher } from './raft-dispatcher.js';
 
 export class Broker {
   readonly id: BrokerId;
@@ -75,21 +69,18 @@ export class Broker {
   readonly features: FeatureLevels;
   readonly leadership: Leadership;
   readonly votes: VoteExchange;
-  readonly heldWrites: HeldWrites;
   readonly drain: Drain;
   readonly parking = new Parking();
-  readonly streams: ClientStreams;
-  readonly producerIds = new ProducerIds(this);
   readonly log: BrokerParts['log'];
   readonly metrics: BrokerMetrics;
   readonly decompress: Decompress;
-  readonly recordChecks: RecordChecks;
-  readonly callers: Callers;
   /** Consumer groups that this broker coordinates. */
   readonly groups = new GroupRegistry();
+  readonly #listeners = new BrokerListeners();
   readonly #factory: RaftGroupFactory;
   readonly #outbox: Outbox;
   readonly #scheduler: Scheduler;
+  readonly #dispatcher: RaftDispatcher;
   readonly #announcer: Announcer;
   readonly #groupEvents: RaftGroupEvents;
   readonly #scrub: Scrub;
@@ -103,13 +94,10 @@ export class Broker {
     this.id = options.id;
     this.options = options;
     this.clock = parts.clock;
-    this.streams = new ClientStreams(parts.clock);
     this.transport = parts.transport;
     this.log = parts.log;
     this.metrics = parts.metrics ?? new BrokerMetrics();
-    this.callers = new Callers({ ...parts, metrics: this.metrics });
     this.decompress = parts.decompress ?? (() => Promise.resolve(undefined));
-    this.recordChecks = new RecordChecks(parts.clock, this.decompress);
     this.#factory = new RaftGroupFactory(options.id, parts, options.tuning, () => !this.drain.hasBegun);
     this.#onFatal = parts.onFatal;
     this.votes = new VoteExchange(parts.clock);
@@ -121,12 +109,13 @@ export class Broker {
     this.#outbox = this.#newOutbox();
     const repairs = this.#newRepairs();
     this.#scheduler = new Scheduler(parts.clock, parts.journal, this.#outbox, {
-      groupAdvanced: (group) => this.#groupAdvanced(group),
+      groupAdvanced: (group) => this.#listeners.groupAdvanced(group),
       isHeavy: () => this.#workload.isHeavy,
       featureLevel: () => this.cluster.state.featureLevel,
       mend: (group, damage) => repairs.mend(group, damage),
       failed: (error) => this.#failedBy(error),
     });
+    this.#dispatcher = new RaftDispatcher(this, this.#scheduler, (act) => this.#guarded(act));
     this.#scrub = this.#newScrub(repairs);
     this.leadership = leadershipOf(this);
     this.#announcer = new Announcer(this.id, parts.clock, {
@@ -136,7 +125,6 @@ export class Broker {
     this.balancer = new Balancer(this, options.leaderBalance);
     this.readiness = new Readiness(this, parts.onServing);
     this.#groupEvents = this.#newGroupEvents();
-    this.heldWrites = new HeldWrites(this.#surroundings);
     this.drain = this.#newDrain();
     this.failover = new Failover({
       ...this.#surroundings,
@@ -145,8 +133,7 @@ export class Broker {
       isAlive: (id) => this.isAlive(id),
     });
     this.#follower = this.#newFollower(parts);
-    const events = allOf(this.#follower, this.leadership.watches, this.callers.changes);
-    this.cluster = new ClusterHost(parts.clock, events, parts.snapshotSpacing);
+    this.cluster = new ClusterHost(parts.clock, this.#listeners, parts.snapshotSpacing);
     this.features = this.#newFeatureLevels(parts.raiseFormat);
     this.peers = peersOf({
       options,
@@ -157,6 +144,35 @@ export class Broker {
       isServing: () => this.isServing,
       unsure: () => (this.table.leaderOf(CLUSTER_GROUP) === undefined ? this.clusterElsewhere() : undefined),
     });
+    this.#registerListeners();
+  }
+
+  /** The order matters: the timeline must see an election before the announcer reports it. */
+  #registerListeners(): void {
+    this.#listeners.onRaftGroups(
+      this.#groupEvents,
+      this.leadership.timeline,
+      this.#announcer,
+      this.balancer,
+      { groupAdvanced: ({ id }) => this.table.look(id) },
+      this.failover,
+      this.#follower.reassignment,
+      { groupAdvanced: ({ id }) => (id === CLUSTER_GROUP ? this.#metadataGroupAdvanced() : undefined) },
+    );
+    this.#listeners.onMetadata(this.#follower, this.leadership.watches);
+    this.#listeners.onStop(
+      this.balancer,
+      this.#follower,
+      this.#scrub,
+      this.liveness,
+      this.disk.space,
+      this.#scheduler,
+    );
+  }
+
+  /** Registers a listener for changes of the cluster metadata. It runs after the broker's own components. */
+  onMetadata(listener: ClusterEvents): void {
+    this.#listeners.onMetadata(listener);
   }
 
   /** What most parts look at. */
@@ -189,7 +205,7 @@ export class Broker {
       transport: this.transport,
       step: (group, message) => this.step(group, message),
       unanswered: (group, request) =>
-        this.#inGroup(group, (raft, nowMs) => raft.voteUnanswered(nowMs, request)),
+        this.#dispatcher.withRaft(group, (raft, nowMs) => raft.voteUnanswered(nowMs, request)),
       declined: (by) => this.balancer.declined(by),
       groupOf: (id) => this.group(id),
       log: this.log,
@@ -301,7 +317,7 @@ export class Broker {
   stop(): void {
     this.#stopped = true;
     this.readiness.draining();
-    this.#end();
+    this.#listeners.stop();
     this.votes.close();
   }
 
@@ -310,21 +326,12 @@ export class Broker {
     if (this.#failed !== undefined || this.#stopped) return;
     this.#failed = error;
     this.readiness.failed(error);
-    this.#end();
+    this.#listeners.stop();
     this.#onFatal(error);
   }
 
   #failedBy(error: unknown): void {
     this.fail(error instanceof BellwetherError ? error : asDefect(error));
-  }
-
-  #end(): void {
-    this.balancer.stop();
-    this.#follower.stop();
-    this.#scrub.stop();
-    this.liveness.stop();
-    this.disk.space.stop();
-    this.#scheduler.stop();
   }
 
   /** False once the broker has failed or was stopped. */
@@ -348,54 +355,14 @@ export class Broker {
     return this.#scheduler.groups.get(id);
   }
 
-  /** Gives a message to its group; messages of unknown groups are dropped. */
+  /** Delivers a message to its Raft group. Messages for unknown groups are dropped. */
   step(group: GroupId, message: Message): void {
-    const unknown = unknownFormIn(message);
-    if (unknown === undefined) this.#inGroup(group, (raft, nowMs) => raft.step(nowMs, message));
-    else this.#leave(group, outgrown(unknown, this.features.version));
+    this.#dispatcher.step(group, message);
   }
 
-  #inGroup(group: GroupId, act: (raft: RaftGroup['raft'], nowMs: number) => void): void {
-    const host = this.group(group);
-    if (host === undefined) return;
-    this.#guarded(() => {
-      try {
-        act(host.raft, this.clock.monotonicMs());
-        host.wake();
-      } catch (error) {
-        if (error instanceof UnknownFormError)
-          this.#leave(group, outgrown(error.form, this.features.version));
-        else if (error instanceof ForgottenError) this.#leave(group, diverged(error, this.id));
-        else throw error;
-      }
-    });
-  }
-
-  #leave(id: GroupId, { reason, found, next }: Leaving): void {
-    const host = this.group(id);
-    if (host === undefined) return;
-    const { topic, partition } = this.cluster.state.assignment(id) ?? CLUSTER_SUBJECT;
-    this.#scheduler.leave(host);
-    (this.replica(id) ?? host).dropped();
-    const text = `in ${topic}/${String(partition)} ${found}`;
-    this.readiness.leftGroup(reason, text);
-    this.log(`${text}: this broker takes no part there ${next}`, {}, 'warn');
-  }
-
-  /** Takes in that `from` leads, or has stopped leading, a group. */
+  /** Handles an announcement that `from` has gained or given up the leadership of a group. */
   leaderAnnounced(from: BrokerId, announcement: LeaderAnnouncement): void {
-    if (this.cluster.state.isDeleted(announcement.group)) return;
-    this.table.learn(announcement);
-    const { group, leader, term } = announcement;
-    if (leader === undefined) this.balancer.resigned(from, group);
-    const host = this.group(group);
-    if (host === undefined) return;
-    if (leader !== undefined) {
-      this.#guarded(() => host.raft.leaderAnnounced(this.clock.monotonicMs(), leader, term));
-      return;
-    }
-    this.leadership.resigned(host, from, announcement);
-    this.#inGroup(group, (raft, nowMs) => raft.leaderResigned(nowMs, from, term));
+    this.#dispatcher.leaderAnnounced(from, announcement);
   }
 
   /** The assignment of a partition. @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION */
@@ -466,23 +433,12 @@ export class Broker {
   }
 
   #dropGroup(group: GroupId): void {
-    this.#groupEvents.forget(group);
-    this.#announcer.forget(group);
-    this.balancer.forget(group);
-    this.leadership.timeline.forget(group);
-    this.#follower.reassignment.forget(group);
+    this.#listeners.groupDropped(group);
     const onDisk = this.#factory.forget(group);
     if (onDisk || this.group(group) !== undefined) this.#scheduler.remove(group);
   }
 
-  #groupAdvanced(group: RaftGroup): void {
-    this.leadership.timeline.groupAdvanced(group);
-    this.#announcer.groupAdvanced(group);
-    this.balancer.groupAdvanced(group);
-    this.table.look(group.id);
-    this.failover.groupAdvanced(group);
-    this.#follower.reassignment.groupAdvanced(group);
-    if (group.id !== CLUSTER_GROUP) return;
+  #metadataGroupAdvanced(): void {
     this.cluster.advanced();
     this.peers.changed();
   }

@@ -9,12 +9,14 @@ import type { HttpCaller, Site } from '../http/http-server.js';
 import type { Tls } from '../security/tls.js';
 import { identify } from '../service/call/access.js';
 import type { Service } from '../service/service.js';
+import type { ClientState } from '../service/admission/client-state.js';
 
 /** How long the map may take: it is told from memory. */
 const MAP_MS_MAX = 1_000;
 
 export interface ConsoleParts {
   readonly broker: Broker;
+  readonly clientState: ClientState;
   readonly service: Service;
   readonly config: Omit<BrokerConfig, 'peers' | 'join'>;
   readonly tls: Tls | undefined;
@@ -48,7 +50,7 @@ export class BrokerConsole implements Site {
   }
 }
 
-async function make({ broker, service, config, tls, onDefect }: ConsoleParts): Promise<Console> {
+async function make({ broker, clientState, service, config, tls, onDefect }: ConsoleParts): Promise<Console> {
   const [{ Console }, { clientOf }, { Session }, { TIMEOUT_DEFAULT_MS }] = await Promise.all([
     import('../console/console.js'),
     import('../client/connect.js'),
@@ -69,7 +71,7 @@ async function make({ broker, service, config, tls, onDefect }: ConsoleParts): P
     version: broker.features.version,
     mayManage: config.console === 'manage',
     hosts: hostsOf(config),
-    identify: (caller) => visitorOf(broker, caller),
+    identify: (caller) => visitorOf(broker, clientState, caller),
     map: (caller) => service.clusterMap(caller, {}, { timeoutMs: MAP_MS_MAX }),
     clientAddress: (peerAddress) => clientAddressOf(broker, peerAddress),
     connect,
@@ -78,8 +80,12 @@ async function make({ broker, service, config, tls, onDefect }: ConsoleParts): P
 }
 
 /** Where TLS tells who is who, or rights hold, unknown callers see nothing. */
-function visitorOf(broker: Broker, caller: HttpCaller): ReturnType<ConsoleOptions['identify']> {
-  const { user, hasRights } = identify(broker, caller);
+function visitorOf(
+  broker: Broker,
+  { callers }: ClientState,
+  caller: HttpCaller,
+): ReturnType<ConsoleOptions['identify']> {
+  const { user, hasRights } = identify(broker, callers, caller);
   return { user, isAdmitted: hasRights ?? (!caller.hasTls || user !== undefined) };
 }
 

@@ -8,9 +8,11 @@ import type { Census } from '../broker/census.js';
 import { UNREADY_REASONS } from '../broker/health/readiness.js';
 import type { Registry, Sample } from '../metrics/registry.js';
 import type { Journal } from '../storage/journal/journal.js';
+import type { ClientStreams } from '../service/admission/client-streams.js';
 
 export interface GaugeParts {
   readonly broker: Broker;
+  readonly streams: ClientStreams;
   readonly census: Census;
   readonly journal: Journal;
   /** Open connections of each listener. */
@@ -54,8 +56,8 @@ function clusterGauges({ census }: GaugeParts): Gauge[] {
   ];
 }
 
-function ownGauges({ broker, census }: GaugeParts): Gauge[] {
-  const { streams, metrics } = broker;
+function ownGauges({ broker, streams, census }: GaugeParts): Gauge[] {
+  const { metrics } = broker;
   return [
     ['controller', '1 where this broker leads the cluster metadata.', () => leadsMetadata(broker)],
     ['ready', 'As /readyz.', () => census.unreadyCauses.length === 0],
@@ -96,8 +98,8 @@ function diskGauges({ broker, journal }: GaugeParts): Gauge[] {
   ];
 }
 
-function addStates(registry: Registry, { broker, census, connections }: GaugeParts): void {
-  const { streams, leadership } = broker;
+function addStates(registry: Registry, { broker, streams, census, connections }: GaugeParts): void {
+  const { leadership } = broker;
   const add = (
     name: string,
     help: string,

@@ -12,9 +12,11 @@ import { addBrokerGauges } from './broker-gauges.js';
 import type { HttpListener, KafkaListener, Listener } from './listeners.js';
 import type { BrokerConsole } from './broker-console.js';
 import { addProcessMetrics } from './process-metrics.js';
+import type { ClientState } from '../service/admission/client-state.js';
 
 export interface ObservedParts {
   readonly broker: Broker;
+  readonly clientState: ClientState;
   readonly journal: Journal;
   readonly transport: GrpcPeerTransport;
   readonly peers: Listener;
@@ -27,13 +29,20 @@ export interface ObservedParts {
 }
 
 /** The returned function ends it. */
-export function observe({ broker, journal, transport, ...listeners }: ObservedParts): () => void {
+export function observe({
+  broker,
+  clientState,
+  journal,
+  transport,
+  ...listeners
+}: ObservedParts): () => void {
   const { peers, clients, kafka, http, console } = listeners;
   if (http === undefined) return () => undefined;
   const census = new Census(broker);
   const { registry } = broker.metrics;
   addBrokerGauges({
     broker,
+    streams: clientState.streams,
     census,
     journal,
     connections: {
@@ -47,7 +56,7 @@ export function observe({ broker, journal, transport, ...listeners }: ObservedPa
   const endProcessMetrics = addProcessMetrics(registry, createNodeFileSystem());
   census.start();
   http.server.serve(
-    brokerRoutes(census, registry, (caller) => mayMonitor(broker, caller)),
+    brokerRoutes(census, registry, (caller) => mayMonitor(broker, clientState.callers, caller)),
     console,
   );
   return () => {

@@ -13,6 +13,7 @@ import {
   reachable,
   serveClients,
 } from './listeners.js';
+import type { ClientState } from '../service/admission/client-state.js';
 
 type Config = Pick<
   BrokerConfig,
@@ -30,10 +31,15 @@ export class OutsideListeners {
   }
 
   /** @throws BellwetherError ADDRESS_UNAVAILABLE */
-  async open(broker: Broker, config: Config, options: ListenerOptions): Promise<void> {
+  async open(
+    broker: Broker,
+    clientState: ClientState,
+    config: Config,
+    options: ListenerOptions,
+  ): Promise<void> {
     const { outsideListen, outsideAdvertise, kafkaOutsideListen, kafkaOutsideAdvertise } = config;
     if (outsideListen === undefined && kafkaOutsideListen === undefined) return;
-    const service = createService(broker, 'outside');
+    const service = createService(broker, clientState, 'outside');
     const reach = reachOf(broker, 'outside');
     let [address, kafkaAddress] = ['', ''];
     if (outsideListen !== undefined) {

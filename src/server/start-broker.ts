@@ -43,9 +43,8 @@ import { observe } from './observation.js';
 import { OutsideListeners } from './outside-listeners.js';
 import { securityWarnings } from './security-warnings.js';
 import { openStorage, type Storage, type StorageOptions } from './storage.js';
-
-/** Longest time that a broker which is told to stop spends on handing over what it leads. */
-export const DRAIN_MS_MAX = 2_000;
+import { ClientState } from '../service/admission/client-state.js';
+import { DRAIN_MS_MAX } from '../broker/leadership/drain.js';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
@@ -134,13 +133,13 @@ export async function bindBroker(options: StartOptions): Promise<BoundBroker> {
       log('info', `clients are told ${advertised}; --advertise names another address`);
     }
     const outside = new OutsideListeners();
-    const { broker, start } = assemble(
+    const { broker, clientState, start } = assemble(
       options,
       storage,
       { peers, clients, advertised, kafka, outside, http, metrics, onDefect, tls },
       close,
     );
-    await outside.open(broker, config, listening);
+    await outside.open(broker, clientState, config, listening);
     return {
       id: config.id,
       address: clients.address,
@@ -193,9 +192,8 @@ function assemble(
   storage: Storage,
   addressed: Addressed,
   close: () => Promise<void>,
-): Pick<BoundBroker, 'start'> & { readonly broker: Broker } {
+): Pick<BoundBroker, 'start'> & { readonly broker: Broker; readonly clientState: ClientState } {
   const { config, log, onFatal } = options;
-  const { id } = config;
   const { peers, clients, outside, tls, metrics, onDefect, advertised: address } = addressed;
   const transport = new GrpcPeerTransport({ tls, onWarning: (text) => log('warn', text) });
   /** Filled at the start: brokers that take free ports are bound before anybody knows where. */
@@ -221,11 +219,12 @@ function assemble(
       outside.setServing(serving);
     },
     onFatal: (error) => {
-      endStreams(broker, hasFailed(id, error), 'fail');
+      endStreams(broker, clientState, hasFailed(config.id, error), 'fail');
       cutOff();
       onFatal(error);
     },
   });
+  const clientState = new ClientState(broker);
   const events = new PeerHandler(broker);
   const peerService = new PeerService({
     events,
@@ -233,12 +232,12 @@ function assemble(
     onHeard: (peer) => transport.heard(peer),
     hosts: () => hostsOf(peerAddresses, broker),
   });
-  serveBrokers(addressed, broker, peerService, peerAddresses);
-  const service = createService(broker);
+  serveBrokers(addressed, broker, clientState, peerService, peerAddresses);
+  const service = createService(broker, clientState);
   const health = serveClients(clients.server, service, { onDefect });
   clients.server.onClose(() => {
     health.close();
-    endStreams(broker, isStopping(id), 'stop');
+    endStreams(broker, clientState, isStopping(config.id), 'stop');
   });
   peers.server.onClose(() => {
     broker.stop();
@@ -249,23 +248,25 @@ function assemble(
     broker.start();
     transport.start(events, peerService);
     broker.peers.start();
-    const console = consoleOf({ ...addressed, broker, service, config });
-    peers.server.onClose(observe({ ...addressed, broker, transport, journal: storage.journal, console }));
+    const parts = { ...addressed, broker, clientState };
+    const console = consoleOf({ ...parts, service, config });
+    peers.server.onClose(observe({ ...parts, transport, journal: storage.journal, console }));
     const ready = takePart(broker, service, addressed);
     const drain = async (): Promise<number> => (await broker.drain.run(DRAIN_MS_MAX)).length;
-    return { id, address, broker, ready, drain, links: transport, close };
+    return { id: config.id, address, broker, ready, drain, links: transport, close };
   };
-  return { broker, start };
+  return { broker, clientState, start };
 }
 
 /** Other brokers call for themselves, and for whoever looks at their console. */
 function serveBrokers(
   { peers, onDefect }: Addressed,
   broker: Broker,
+  clientState: ClientState,
   peerService: PeerService,
   peerAddresses: ReadonlyMap<string, string>,
 ): void {
-  servePeers(peers, peerService, createService(broker, 'peers'), {
+  servePeers(peers, peerService, createService(broker, clientState, 'peers'), {
     onDefect,
     told: (error) => withHintFor(reachOf(broker, 'peers'), error),
     isBroker: (certificate) =>
@@ -323,7 +324,12 @@ function brokerOptions(
 }
 
 /** Ends all streams of clients: at once, or once what was taken is answered. */
-function endStreams(broker: Broker, error: BellwetherError, how: 'stop' | 'fail'): void {
+function endStreams(
+  broker: Broker,
+  { streams }: ClientState,
+  error: BellwetherError,
+  how: 'stop' | 'fail',
+): void {
   broker.leadership.watches.end(error);
-  broker.streams[how](error);
+  streams[how](error);
 }

@@ -61,6 +61,7 @@ import {
   describeTopic,
   listTopics,
 } from './topics/topics.js';
+import type { ClientState } from './admission/client-state.js';
 
 /** Refused by a broker that has failed or stops. */
 const OPERATIONS = {
@@ -150,18 +151,22 @@ type Bound<O> = {
 export type Service = Bound<typeof OPERATIONS> & Bound<typeof DESCRIPTIONS>;
 
 /** @param side From where its callers come: they are told the addresses that brokers have there. */
-export function createService(broker: Broker, side: Side = 'inside'): Service {
+export function createService(broker: Broker, clientState: ClientState, side: Side = 'inside'): Service {
   const reach = reachOf(broker, side);
   return {
-    ...bind({ broker, reach }, OPERATIONS, RIGHTS_ASKED, () => {
+    ...bind({ broker, clientState, reach }, OPERATIONS, RIGHTS_ASKED, () => {
       broker.checkServing();
     }),
-    ...bind({ broker, reach }, DESCRIPTIONS, RIGHTS_ASKED, () => undefined),
+    ...bind({ broker, clientState, reach }, DESCRIPTIONS, RIGHTS_ASKED, () => undefined),
   };
 }
 
 function bind<O extends Readonly<Record<string, Operation>>>(
-  { broker, reach }: { readonly broker: Broker; readonly reach: Reach },
+  {
+    broker,
+    clientState,
+    reach,
+  }: { readonly broker: Broker; readonly clientState: ClientState; readonly reach: Reach },
   operations: O,
   rules: Rules<O>,
   check: () => void,
@@ -173,13 +178,14 @@ function bind<O extends Readonly<Record<string, Operation>>>(
       call(() => {
         check();
         const admit = (): Access => {
-          const access = accessOf(broker, caller);
+          const access = accessOf(broker, clientState.callers, caller);
           rule(access, request);
           return access;
         };
-        const whenRefused: Call['whenRefused'] = (end) => watchRefusal(broker, admit, end);
+        const whenRefused: Call['whenRefused'] = (end) => watchRefusal(clientState, admit, end);
         return run(broker, request, {
           caller,
+          clientState,
           timeoutMs,
           signal,
           onDelivered,
@@ -194,8 +200,12 @@ function bind<O extends Readonly<Record<string, Operation>>>(
 }
 
 /** Calls `end` once `admit` throws after a change of users. */
-function watchRefusal(broker: Broker, admit: () => void, end: (error: BellwetherError) => void): () => void {
-  const leave = broker.callers.changes.watch(() => {
+function watchRefusal(
+  { callers }: ClientState,
+  admit: () => void,
+  end: (error: BellwetherError) => void,
+): () => void {
+  const leave = callers.changes.watch(() => {
     try {
       admit();
     } catch (error) {

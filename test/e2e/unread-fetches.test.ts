@@ -6,7 +6,7 @@ import { FetchFormat, FetchRequest, LogServiceService } from '../../gen/bellweth
 import { FETCH } from '../../src/kafka/protocol/apis.js';
 import { startCluster, type TestCluster } from '../../src/testing/test-cluster.js';
 import { RawClient } from '../kafka/raw-client.js';
-import { FETCH_ROOM_BYTES } from '../../src/broker/admission/fetch-room.js';
+import { FETCH_ROOM_BYTES } from '../../src/service/admission/fetch-room.js';
 
 const ORDERS = { topic: 'orders', partition: 0 };
 const BATCH_BYTES = 1_000_000;

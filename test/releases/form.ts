@@ -20,6 +20,8 @@ export function formOf(printed: string): readonly unknown[] {
 
 function formOfValue(value: unknown, key: string): unknown {
   if (DIFFERS.test(key)) return typeof value === 'string' ? value.replace(/[\da-f]+/g, 'x') : 'a number';
+  // Human-readable text may be reworded between releases.
+  if ((key === 'summary' || key === 'text') && typeof value === 'string') return 'text';
   if (key === 'in_sync_replicas') return 'brokers';
   if (typeof value === 'string') return value.replace(MADE_UP, 'verify-x');
   if (Array.isArray(value)) return formOfList(value);

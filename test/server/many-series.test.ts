@@ -4,10 +4,9 @@ import { Census } from '../../src/broker/census.js';
 import { GRPC_CODE } from '../../src/errors/error-table.js';
 import { addBrokerGauges } from '../../src/server/broker-gauges.js';
 import { addProcessMetrics } from '../../src/server/process-metrics.js';
-import { createService } from '../../src/service/service.js';
 import { createNodeFileSystem } from '../../src/storage/fs/node-file-system.js';
 import { MiniCluster } from '../broker/mini-cluster.js';
-import { ask } from '../service/tester.js';
+import { ask, clientStateOf, serviceOf } from '../service/tester.js';
 
 const SERIES_MAX = 3_000;
 
@@ -33,10 +32,17 @@ it('10,000 partitions, thousands of topics and hundreds of consumer groups have 
   const { metrics } = broker;
   const census = new Census(broker);
   const connections = { clients: () => 1, peers: () => 1, kafka: () => 1, http: () => 1 };
-  addBrokerGauges({ broker, census, journal, connections, queuedBytes: () => 0 });
+  addBrokerGauges({
+    broker,
+    streams: clientStateOf(broker).streams,
+    census,
+    journal,
+    connections,
+    queuedBytes: () => 0,
+  });
   onTestFinished(addProcessMetrics(metrics.registry, createNodeFileSystem()));
   for (const { topic } of broker.cluster.state.topics.values()) metrics.topics.wrote(topic, 1, 100);
-  for (const operation of Object.keys(createService(broker))) {
+  for (const operation of Object.keys(serviceOf(broker))) {
     for (const code of Object.keys(GRPC_CODE)) metrics.calls.of({ operation, code }).add();
   }
   census.start();

@@ -1,7 +1,8 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { createService, type Service } from '../../src/service/service.js';
+import type { Service } from '../../src/service/service.js';
 import { MiniCluster } from '../broker/mini-cluster.js';
 import { rejection, settled } from '../broker/outcomes.js';
+import { serviceOf } from './tester.js';
 
 const CALLER = { address: 'test' };
 
@@ -35,7 +36,7 @@ afterEach(() => {
 it('a broker that was stopped does nothing any more, and still tells what it remembers', async () => {
   const { broker } = cluster.at(leader);
   broker.stop();
-  const operations = Object.entries(createService(broker)) as [string, Service['deleteTopic']][];
+  const operations = Object.entries(serviceOf(broker)) as [string, Service['deleteTopic']][];
   expect(operations.length).toBeGreaterThan(25);
   for (const [name, run] of operations) {
     const request = DESCRIPTIONS[name];
@@ -50,7 +51,7 @@ it('a long poll ends when nobody waits for it any more', async () => {
   const gone = new AbortController();
   const request = { topic: 't', partition: 0, offset: 0, waitMs: 30_000, allowFollower: false };
   const options = { timeoutMs: 30_000, signal: gone.signal };
-  const fetched = createService(broker).fetch(CALLER, request, options);
+  const fetched = serviceOf(broker).fetch(CALLER, request, options);
   let isOver = false;
   void fetched.then(() => (isOver = true));
   await cluster.run(1_000);

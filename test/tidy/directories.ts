@@ -20,11 +20,10 @@ export const SUBDIRECTORY_ORDER: Readonly<Record<string, readonly string[]>> = {
     'maintenance',
     'leadership',
     'peers',
-    'admission',
     '.',
   ],
   'src/storage': ['fs', 'format', 'segments', 'space', 'raft-log', 'journal', '.'],
-  'src/service': ['call', 'topics', 'records', 'groups', 'cluster', 'auth', '.'],
+  'src/service': ['admission', 'call', 'topics', 'records', 'groups', 'cluster', 'auth', '.'],
   'src/client': [
     'types',
     'base',

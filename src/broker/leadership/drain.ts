@@ -11,6 +11,8 @@ import type { RaftGroup } from '../multiraft/raft-group.js';
 import type { LeaderTable } from '../base/leader-table.js';
 import { LIMITS } from '../base/limits.js';
 
+/** Longest time that a broker which is told to stop spends on handing over what it leads. */
+export const DRAIN_MS_MAX = 2_000;
 /** Pause between two looks at what is left to hand over. */
 const DRAIN_PAUSE_MS = 5;
 /** How long a broker that has handed everything over waits to hear who took it. */

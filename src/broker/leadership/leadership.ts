@@ -3,11 +3,9 @@
  * replicated history, and streams that history to whoever watches.
  */
 
-import type { ClusterChange } from '../../cluster/cluster-types.js';
 import type { LeadershipReport } from '../../cluster/leadership-change.js';
 import type { LeadershipHistoryView } from '../../cluster/leadership-history.js';
 import type { GroupId } from '../../raft/types.js';
-import type { ClusterEvents } from '../metadata/cluster-host.js';
 import type { BrokerMetrics } from '../../metrics/broker-metrics.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
 import type { LeaderTable } from '../base/leader-table.js';
@@ -84,16 +82,4 @@ export class Leadership {
   resigned(group: RaftGroup, from: string, { term, resigned }: LeaderAnnouncement): void {
     if (resigned !== undefined) this.timeline.resigned(group, from, term, resigned);
   }
-}
-
-/** Tells all of them of the metadata, in turn. */
-export function allOf(...events: readonly ClusterEvents[]): ClusterEvents {
-  return {
-    changed: (changes: readonly ClusterChange[]) => {
-      for (const each of events) each.changed(changes);
-    },
-    restored: () => {
-      for (const each of events) each.restored();
-    },
-  };
 }

@@ -1,12 +1,12 @@
 /** Logins with a token by SASL (RFC 4422): the mechanisms that Kafka's clients have in common. */
 
-import type { Broker } from '../../broker/broker.js';
 import { type TokenRecord, tokenId } from '../../cluster/users.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { decodeUtf8, encodeUtf8 } from '../../records/utf8.js';
 import { challenge, type Challenge } from '../../security/scram.js';
 import { hashOf } from '../../security/tokens.js';
 import type { Call, Caller } from '../call/operation.js';
+import type { AuthBroker } from './auth-broker.js';
 
 export const MECHANISMS = ['SCRAM-SHA-256', 'PLAIN'] as const;
 export type Mechanism = (typeof MECHANISMS)[number];
@@ -32,9 +32,9 @@ interface Proof {
 type TokensOf = (user: string) => readonly TokenRecord[];
 
 export function beginLogin(
-  broker: Broker,
+  broker: AuthBroker,
   { mechanism }: { readonly mechanism: Mechanism },
-  { caller: { address } }: Call,
+  { caller: { address }, clientState }: Call,
 ): Login {
   const tokensOf: TokensOf = (user) => broker.cluster.state.users.get(user)?.tokens ?? [];
   const prove = mechanism === 'PLAIN' ? plain(tokensOf) : scram(tokensOf);
@@ -45,7 +45,7 @@ export function beginLogin(
       return { reply: encodeUtf8(reply), caller: { address, user, loginToken: tokenId(token) } };
     }
     const error = new BellwetherError('UNAUTHENTICATED', 'there is no such user with such a token');
-    broker.callers.refusals.note(error, address);
+    clientState.callers.refusals.note(error, address);
     throw error;
   };
 }
@@ -75,7 +75,7 @@ function scram(tokensOf: TokensOf): (message: string) => Proof {
 
 /** Has `ended` called once the token of a login was revoked. Returns what ends the watch. */
 export function followLogin(
-  _broker: Broker,
+  _broker: AuthBroker,
   { ended }: { readonly ended: () => void },
   { whenRefused }: Call,
 ): () => void {

@@ -1,6 +1,5 @@
 /** Users of the cluster: their tokens, and what each may do. */
 
-import type { Broker } from '../../broker/broker.js';
 import { checkFeatureLevel } from '../../broker/base/errors.js';
 import { submitCommand } from '../../broker/metadata/submit.js';
 import type { ClusterCommand } from '../../cluster/commands.js';
@@ -11,6 +10,7 @@ import { makeVerifier } from '../../security/scram.js';
 import { hashOf, makeToken } from '../../security/tokens.js';
 import { checkCount, checkInt, checkName, invalid } from '../call/fields.js';
 import type { Call } from '../call/operation.js';
+import type { AuthBroker } from './auth-broker.js';
 
 export interface UserRequest {
   readonly user: string;
@@ -22,7 +22,7 @@ function checkUser({ user }: UserRequest): void {
 }
 
 async function submit(
-  broker: Broker,
+  broker: AuthBroker,
   command: ClusterCommand & UserRequest,
   timeoutMs: number,
 ): Promise<void> {
@@ -38,7 +38,7 @@ export interface AddUserRequest extends UserRequest {
 
 /** Adds a user; one that is there stays. @throws BellwetherError USER_CHANGE_REFUSED, or as `submitCommand` */
 export async function addUser(
-  broker: Broker,
+  broker: AuthBroker,
   { user, bytesPerSecond }: AddUserRequest,
   { timeoutMs }: Call,
 ): Promise<void> {
@@ -50,12 +50,16 @@ export async function addUser(
 }
 
 /** Its tokens and grants go too, and what it has open ends. @throws BellwetherError USER_NOT_FOUND, or as `submitCommand` */
-export async function removeUser(broker: Broker, { user }: UserRequest, { timeoutMs }: Call): Promise<void> {
+export async function removeUser(
+  broker: AuthBroker,
+  { user }: UserRequest,
+  { timeoutMs }: Call,
+): Promise<void> {
   await submit(broker, { kind: 'removeUser', user }, timeoutMs);
 }
 
 /** Users by name, and whether their rights hold at this broker. */
-export function listUsers(broker: Broker): {
+export function listUsers(broker: AuthBroker): {
   readonly users: readonly User[];
   readonly areRightsHeld: boolean;
 } {
@@ -65,7 +69,7 @@ export function listUsers(broker: Broker): {
 
 /** Makes a token, which nobody can be told again. @throws BellwetherError USER_NOT_FOUND, USER_CHANGE_REFUSED, or as `submitCommand` */
 export async function createToken(
-  broker: Broker,
+  broker: AuthBroker,
   { user }: UserRequest,
   { timeoutMs }: Call,
 ): Promise<{ readonly id: string; readonly token: string }> {
@@ -84,7 +88,7 @@ export interface RevokeTokenRequest extends UserRequest {
 
 /** What the token has open ends. @throws BellwetherError USER_NOT_FOUND, or as `submitCommand` */
 export async function revokeToken(
-  broker: Broker,
+  broker: AuthBroker,
   { user, id }: RevokeTokenRequest,
   { timeoutMs }: Call,
 ): Promise<void> {
@@ -99,7 +103,7 @@ export interface ChangeGrantsRequest extends UserRequest {
 
 /** Grants rights and takes others away. @throws BellwetherError USER_NOT_FOUND, USER_CHANGE_REFUSED, or as `submitCommand` */
 export async function changeGrants(
-  broker: Broker,
+  broker: AuthBroker,
   { user, add, remove }: ChangeGrantsRequest,
   { timeoutMs }: Call,
 ): Promise<void> {

@@ -1,12 +1,13 @@
 /** What a caller may do, by the rights in the cluster metadata. They hold at a broker that was told its administrators. */
 
-import type { Broker } from '../../broker/broker.js';
-import { type Pace, UNLIMITED } from '../../broker/admission/quotas.js';
+import { type Pace, UNLIMITED } from '../admission/quotas.js';
 import { covers, type Grant, type Right, RIGHT_ON, RIGHTS, tokenId } from '../../cluster/users.js';
 import { ANONYMOUS } from '../../base/config.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { GROUPS_TOPIC } from '../../groups/groups-topic.js';
 import { hashOf } from '../../security/tokens.js';
+import type { Callers } from '../admission/callers.js';
+import type { CallBroker } from './call-broker.js';
 
 /** By what a caller shows who it is; by nothing, it is anonymous. */
 export interface Shown {
@@ -49,10 +50,14 @@ export interface Access {
 export const EVERYTHING: Access = { may: () => true, check: () => undefined, pace: UNLIMITED };
 
 /** Whether a caller may see the metrics; undefined where rights do not hold. */
-export function mayMonitor(broker: Broker, caller: Parameters<typeof accessOf>[1]): boolean | undefined {
+export function mayMonitor(
+  broker: CallBroker,
+  callers: Callers,
+  caller: Parameters<typeof accessOf>[2],
+): boolean | undefined {
   if (broker.options.admins === undefined) return undefined;
   try {
-    accessOf(broker, caller).check('monitor');
+    accessOf(broker, callers, caller).check('monitor');
     return true;
   } catch (error) {
     if (error instanceof BellwetherError) return false;
@@ -62,21 +67,23 @@ export function mayMonitor(broker: Broker, caller: Parameters<typeof accessOf>[1
 
 /** Who a caller is, and whether it has any right; the latter is undefined where rights do not hold. */
 export function identify(
-  broker: Broker,
-  caller: Parameters<typeof accessOf>[1],
+  broker: CallBroker,
+  callers: Callers,
+  caller: Parameters<typeof accessOf>[2],
 ): { readonly user: string | undefined; readonly hasRights: boolean | undefined } {
   const found = userOf(broker.cluster.state.users, caller);
   const isUnknown = found instanceof BellwetherError;
   const user = isUnknown || found === ANONYMOUS ? undefined : found;
   if (broker.options.admins === undefined) return { user, hasRights: undefined };
-  return { user, hasRights: !isUnknown && accessOf(broker, caller).may('connect') };
+  return { user, hasRights: !isUnknown && accessOf(broker, callers, caller).may('connect') };
 }
 
-type Users = Broker['cluster']['state']['users'];
+type Users = CallBroker['cluster']['state']['users'];
 
 /** @throws BellwetherError UNAUTHENTICATED for a token that is not known, or not any more */
 export function accessOf(
-  { options: { admins }, cluster, callers }: Broker,
+  { options: { admins }, cluster }: CallBroker,
+  callers: Callers,
   shown: Shown & { readonly address: string },
 ): Access {
   if (admins === undefined) return EVERYTHING;

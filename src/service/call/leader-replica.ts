@@ -1,15 +1,15 @@
 /** The partition that a request means, and its replica where this broker leads it. */
 
-import type { Broker } from '../../broker/broker.js';
 import { noLeader, unknownTopicId } from '../../broker/base/errors.js';
 import type { PartitionHost } from '../../broker/partition/partition-host.js';
 import type { PartitionAssignment } from '../../cluster/cluster-types.js';
 import { isLaterTopic } from '../../cluster/topic-id.js';
 import type { PartitionRef } from './operation.js';
+import type { CallBroker } from './call-broker.js';
 
 /** @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID; NO_LEADER while this broker cannot know */
 export function assignmentOf(
-  broker: Broker,
+  broker: CallBroker,
   { topic, partition, topicId = '' }: PartitionRef,
 ): PartitionAssignment {
   const own = topicId === '' ? undefined : broker.cluster.state.topicId(topic);
@@ -26,7 +26,7 @@ export function assignmentOf(
  *
  * @throws BellwetherError as `assignmentOf`, NOT_LEADER, NO_LEADER
  */
-export function leaderReplica(broker: Broker, ref: PartitionRef): PartitionHost {
+export function leaderReplica(broker: CallBroker, ref: PartitionRef): PartitionHost {
   const assignment = assignmentOf(broker, ref);
   broker.hurry(assignment.group);
   const replica = broker.replica(assignment.group);
@@ -36,7 +36,7 @@ export function leaderReplica(broker: Broker, ref: PartitionRef): PartitionHost 
 
 /** The same once a quorum has confirmed that this broker leads. @throws As `PartitionHost.confirmLeadership`, too. */
 export async function confirmedReplica(
-  broker: Broker,
+  broker: CallBroker,
   ref: PartitionRef,
   timeoutMs: number,
 ): Promise<PartitionHost> {

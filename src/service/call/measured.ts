@@ -1,8 +1,8 @@
 /** Counts and times the operations of a broker, whichever protocol a call came by. */
 
-import type { Broker } from '../../broker/broker.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { GRPC_CODE } from '../../errors/error-table.js';
+import type { CallBroker } from './call-broker.js';
 
 /** Writes have times of their own, and these last for as long as somebody waits, or reads. */
 const UNTIMED: ReadonlySet<string> = new Set([
@@ -24,7 +24,7 @@ const INTERNAL = new BellwetherError('INTERNAL', '');
 
 /** What runs the calls of one operation, and takes in how each ends. */
 export function measured(
-  { metrics, clock }: Broker,
+  { metrics, clock }: CallBroker,
   operation: string,
 ): <T>(run: () => T | Promise<T>) => Promise<T> {
   const done = metrics.calls.of({ operation, code: 'OK' });

@@ -3,6 +3,7 @@
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Access, Shown } from './access.js';
 import type { Reach } from './reach.js';
+import type { ClientState } from '../admission/client-state.js';
 
 /** The caller of an operation. */
 export interface Caller extends Shown {
@@ -22,6 +23,7 @@ export interface CallOptions {
 /** What an operation knows of its call. */
 export interface Call extends CallOptions {
   readonly caller: Caller;
+  readonly clientState: ClientState;
   /** Where the caller reaches the brokers. */
   readonly reach: Reach;
   /** What of it the caller may see, and do. That it may call at all was checked before. */

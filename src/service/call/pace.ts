@@ -1,16 +1,16 @@
 /** Slows callers down to their quotas. */
 
-import type { Broker } from '../../broker/broker.js';
 import type { Fetched } from '../../broker/partition/partition-host.js';
-import type { Direction } from '../../broker/admission/quotas.js';
+import type { Direction } from '../admission/quotas.js';
 import type { Call } from './operation.js';
+import type { CallBroker } from './call-broker.js';
 
 /**
  * Waits until the caller may go on, for half of its time at most: it is slowed down, not refused. Returns what is left, and no
  * promise where there is nothing to wait for: what is written in one turn has its place in the log then.
  */
 export function paced(
-  broker: Broker,
+  broker: CallBroker,
   direction: Direction,
   { access, timeoutMs, signal }: Pick<Call, 'access' | 'timeoutMs' | 'signal'>,
 ): number | Promise<number> {
@@ -19,7 +19,7 @@ export function paced(
   return waited(broker, waitMs, signal).then(() => timeoutMs - waitMs);
 }
 
-function waited({ clock }: Broker, waitMs: number, signal: AbortSignal | undefined): Promise<void> {
+function waited({ clock }: CallBroker, waitMs: number, signal: AbortSignal | undefined): Promise<void> {
   return new Promise((resolve) => {
     const finish = (): void => {
       cancel();

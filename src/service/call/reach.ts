@@ -3,9 +3,9 @@
  * those inside, and each is told its own. `peers` are other brokers, which call for whoever looks at their console.
  */
 
-import type { Broker } from '../../broker/broker.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { BrokerId } from '../../raft/types.js';
+import type { CallBroker } from './call-broker.js';
 
 export type Side = 'inside' | 'outside' | 'peers';
 
@@ -15,7 +15,7 @@ export interface Reach {
   readonly kafkaAddress: (id: BrokerId) => string;
 }
 
-export function reachOf(broker: Broker, side: Side): Reach {
+export function reachOf(broker: CallBroker, side: Side): Reach {
   const { id: self, options, cluster, peers } = broker;
   if (side === 'peers') {
     return {

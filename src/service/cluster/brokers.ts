@@ -1,6 +1,5 @@
 /** Which brokers are in the cluster, and how they come and go. */
 
-import type { Broker } from '../../broker/broker.js';
 import { CLUSTER_GROUP, CLUSTER_SUBJECT } from '../../broker/metadata/cluster-host.js';
 import { submitCommand } from '../../broker/metadata/submit.js';
 import type { BrokerRegistration } from '../../cluster/cluster-types.js';
@@ -12,6 +11,7 @@ import type { BrokerId, GroupId } from '../../raft/types.js';
 import { controllerOf } from './cluster.js';
 import { checkAddress, checkBrokerName, checkName } from '../call/fields.js';
 import type { Call } from '../call/operation.js';
+import type { ClusterBroker } from './cluster-broker.js';
 
 /** Reassignments of one RemoveBroker that are under way to the controller at the same time. */
 const MOVES_AT_ONCE = 64;
@@ -30,7 +30,7 @@ export interface AddBrokerRequest extends BrokerRequest {
 
 /** Admits a broker. @throws BellwetherError BROKER_ALREADY_EXISTS, BROKER_CHANGE_REFUSED, or as submitCommand. */
 export async function addBroker(
-  broker: Broker,
+  broker: ClusterBroker,
   { broker: id, peerAddress }: AddBrokerRequest,
   { timeoutMs }: Call,
 ): Promise<void> {
@@ -46,7 +46,7 @@ export async function addBroker(
  * @throws BellwetherError BROKER_NOT_FOUND, BROKER_CHANGE_REFUSED (nothing was changed), or as submitCommand.
  */
 export async function removeBroker(
-  broker: Broker,
+  broker: ClusterBroker,
   { broker: id }: BrokerRequest,
   { timeoutMs }: Call,
 ): Promise<void> {
@@ -62,7 +62,7 @@ export async function removeBroker(
   }
 }
 
-function evacuationOf(broker: Broker, id: BrokerId): readonly Move[] {
+function evacuationOf(broker: ClusterBroker, id: BrokerId): readonly Move[] {
   const plan = planEvacuation(broker.cluster.state, id, (each) => broker.isAlive(each));
   if (!('stranded' in plan)) return plan;
   const { topic, partition } = plan.stranded;
@@ -73,7 +73,11 @@ function evacuationOf(broker: Broker, id: BrokerId): readonly Move[] {
   );
 }
 
-async function submitMoves(broker: Broker, moves: readonly Move[], leftMs: () => number): Promise<void> {
+async function submitMoves(
+  broker: ClusterBroker,
+  moves: readonly Move[],
+  leftMs: () => number,
+): Promise<void> {
   const rest = [...moves];
   const worker = async (): Promise<void> => {
     for (let move = rest.shift(); move !== undefined; move = rest.shift()) {
@@ -89,7 +93,7 @@ async function submitMoves(broker: Broker, moves: readonly Move[], leftMs: () =>
  * @throws BellwetherError BROKER_NOT_FOUND, BROKER_CHANGE_REFUSED, or as submitCommand.
  */
 export async function replaceBroker(
-  broker: Broker,
+  broker: ClusterBroker,
   { broker: id }: BrokerRequest,
   { timeoutMs }: Call,
 ): Promise<void> {
@@ -120,7 +124,7 @@ export interface StopCheck {
  *
  * @throws BellwetherError BROKER_NOT_FOUND
  */
-export function checkBrokerStop(broker: Broker, { broker: id }: BrokerRequest): StopCheck {
+export function checkBrokerStop(broker: ClusterBroker, { broker: id }: BrokerRequest): StopCheck {
   checkName('broker', id);
   const { table, cluster } = broker;
   const { state } = cluster;
@@ -158,7 +162,7 @@ export interface BrokerDescription extends BrokerRegistration {
 
 /** All brokers, ordered by id. */
 export function listBrokers(
-  broker: Broker,
+  broker: ClusterBroker,
   _: unknown,
   { reach }: Call,
 ): {

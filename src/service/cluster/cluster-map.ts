@@ -1,11 +1,11 @@
 /** The whole cluster in few bytes, for who looks at it: each broker once by name, and then by its place in that list. */
 
-import type { Broker } from '../../broker/broker.js';
 import { placeOf } from '../../cluster/desired.js';
 import type { BrokerId } from '../../raft/types.js';
 import { controllerOf } from './cluster.js';
 import type { Call } from '../call/operation.js';
 import { sortedTopics } from '../topics/topics.js';
+import type { ClusterBroker } from './cluster-broker.js';
 
 /** Stands for a broker where there is none. */
 const NONE = -1;
@@ -29,7 +29,7 @@ export interface TopicOnMap {
 }
 
 /** @throws BellwetherError NO_LEADER while this broker knows of no cluster */
-export function clusterMap(broker: Broker, _: unknown, { access }: Call): ClusterMap {
+export function clusterMap(broker: ClusterBroker, _: unknown, { access }: Call): ClusterMap {
   const { state } = broker.cluster;
   const brokers = [...state.brokers.keys()].sort();
   const places = new Map(brokers.map((id, place) => [id, place]));

@@ -1,6 +1,5 @@
 /** What a broker knows of the cluster, and how it is itself, from memory. */
 
-import type { Broker } from '../../broker/broker.js';
 import { CLUSTER_GROUP } from '../../broker/metadata/cluster-host.js';
 import type { UnreadyCause } from '../../broker/health/readiness.js';
 import { imbalancePercent, leaderSpread } from '../../cluster/preferred.js';
@@ -10,6 +9,7 @@ import type { Call } from '../call/operation.js';
 import type { Reach } from '../call/reach.js';
 import { TopicDescriber, type TopicDescription } from '../topics/topic-description.js';
 import { defaultPartitions, knownTopic, sortedTopics } from '../topics/topics.js';
+import type { ClusterBroker } from './cluster-broker.js';
 
 /** Topics that one request may name. */
 const TOPICS_OF_REQUEST_MAX = 1_000;
@@ -48,7 +48,7 @@ export interface Metadata extends Members {
   readonly topics: TopicDescription[];
 }
 
-export function describeMembers(broker: Broker, _: unknown, { reach }: Call): Members {
+export function describeMembers(broker: ClusterBroker, _: unknown, { reach }: Call): Members {
   return {
     clusterId: broker.cluster.state.clusterId,
     brokers: knownBrokers(broker, reach),
@@ -59,7 +59,7 @@ export function describeMembers(broker: Broker, _: unknown, { reach }: Call): Me
 
 /** Brokers, and the topics named, or all. @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NO_LEADER */
 export async function metadata(
-  broker: Broker,
+  broker: ClusterBroker,
   { topics: names }: { readonly topics: readonly string[] },
   call: Call,
 ): Promise<Metadata> {
@@ -68,7 +68,7 @@ export async function metadata(
   const named = [...new Set(names)].sort();
   const topics =
     names.length === 0 ? sortedTopics(broker, call.access) : named.map((name) => knownTopic(broker, name));
-  const describer = new TopicDescriber(broker, call.signal);
+  const describer = new TopicDescriber(broker, call.clientState, call.signal);
   const described: TopicDescription[] = [];
   for (const topic of topics) described.push(await describer.describe(topic));
   return { ...describeMembers(broker, {}, call), topics: described };
@@ -97,7 +97,7 @@ export interface ClusterDescription extends Controller {
 
 const NO_PARTITIONS = { preferred: 0, ledElsewhere: 0 } as const;
 
-export function describeCluster(broker: Broker, _: unknown, { reach }: Call): ClusterDescription {
+export function describeCluster(broker: ClusterBroker, _: unknown, { reach }: Call): ClusterDescription {
   const { cluster, table, balancer } = broker;
   const brokers = knownBrokers(broker, reach);
   const leaders = new Map<BrokerId, number>();
@@ -149,7 +149,7 @@ export function describeHealth({
   cluster,
   options,
   disk,
-}: Broker): HealthDescription {
+}: ClusterBroker): HealthDescription {
   const { causes } = readiness;
   return {
     broker: id,
@@ -165,14 +165,14 @@ export function describeHealth({
 }
 
 /** A broker that has never registered is in no list of brokers, so the others name it. */
-function neverJoined({ voters = [], state }: Broker['cluster']): string[] {
+function neverJoined({ voters = [], state }: ClusterBroker['cluster']): string[] {
   return voters
     .filter((id) => !state.brokers.has(id))
     .map((id) => `broker ${id} has not joined the cluster yet: start it, or look at its log`);
 }
 
 /** All brokers that have told these clients where to reach them, ordered by id. */
-function knownBrokers(broker: Broker, reach: Reach): KnownBroker[] {
+function knownBrokers(broker: ClusterBroker, reach: Reach): KnownBroker[] {
   const nowMs = broker.clock.monotonicMs();
   return [...broker.cluster.state.brokers.values()]
     .map(({ id, rack }) => ({
@@ -188,7 +188,7 @@ function knownBrokers(broker: Broker, reach: Reach): KnownBroker[] {
     .sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-export function controllerOf(broker: Broker): Controller {
+export function controllerOf(broker: ClusterBroker): Controller {
   const leader = broker.table.leaderOf(CLUSTER_GROUP);
   return { controller: leader?.leader ?? '', controllerTerm: leader?.term ?? 0 };
 }

@@ -6,8 +6,8 @@ import { preferredLeader } from '../../cluster/preferred.js';
 import type { LeadershipChange } from '../../cluster/leadership-change.js';
 import { quorumSize } from '../../raft/quorum.js';
 import type { BrokerId, GroupId } from '../../raft/types.js';
-import type { Broker } from '../../broker/broker.js';
 import { CLUSTER_GROUP } from '../../broker/metadata/cluster-host.js';
+import type { ClusterBroker } from './cluster-broker.js';
 
 /** Why a replica does not lead, or may not take over now; the words are those of the protocol. */
 export type Obstacle =
@@ -49,7 +49,7 @@ interface Members {
 }
 
 /** What this broker knows of the partition at this moment. */
-export function explainPartition(broker: Broker, assignment: PartitionAssignment): Explanation {
+export function explainPartition(broker: ClusterBroker, assignment: PartitionAssignment): Explanation {
   const { group, membership } = assignment;
   return explain(broker, { group, voters: membership.voters, hosts: hostsOf(assignment) });
 }
@@ -59,13 +59,13 @@ export function explainPartition(broker: Broker, assignment: PartitionAssignment
  *
  * @throws BellwetherError NO_LEADER, or NOT_LEADER with a hint, from a broker that has not joined yet
  */
-export function explainController(broker: Broker): Explanation {
+export function explainController(broker: ClusterBroker): Explanation {
   const { voters, learners } = broker.cluster.group.raft.membership;
   if (voters.length === 0) throw broker.clusterElsewhere();
   return explain(broker, { group: CLUSTER_GROUP, voters, hosts: [...voters, ...learners] });
 }
 
-function explain(broker: Broker, { group, voters, hosts }: Members): Explanation {
+function explain(broker: ClusterBroker, { group, voters, hosts }: Members): Explanation {
   const leader = broker.table.leaderOf(group);
   const heard = voters.filter((voter) => broker.isAlive(voter));
   const hasQuorum = heard.length >= quorumSize(voters.length);
@@ -101,7 +101,7 @@ function explain(broker: Broker, { group, voters, hosts }: Members): Explanation
  * For how long a replica is left alone: elections prefer the one that lost the leadership last, and the balance
  * hands nothing to a preferred leader that came up or lost something lately. Rounded up.
  */
-function coolDownOf(broker: Broker, group: GroupId, id: BrokerId, isPreferred: boolean): number {
+function coolDownOf(broker: ClusterBroker, group: GroupId, id: BrokerId, isPreferred: boolean): number {
   const deposedMs = broker.group(group)?.raft.coolDownMs(broker.clock.monotonicMs(), id) ?? 0;
   const balanceMs = isPreferred && broker.balancer.isOn ? broker.balancer.coolDownMs(group, id) : 0;
   return Math.ceil(Math.max(deposedMs, balanceMs));
@@ -111,7 +111,7 @@ function coolDownOf(broker: Broker, group: GroupId, id: BrokerId, isPreferred: b
  * Entries that a replica lacks of what the leader has, where this broker is the leader. Of one that has not answered
  * this leader yet nothing is known: it may have everything.
  */
-function lagOf(broker: Broker, group: GroupId, id: BrokerId): number | undefined {
+function lagOf(broker: ClusterBroker, group: GroupId, id: BrokerId): number | undefined {
   const raft = broker.group(group)?.raft;
   if (raft?.role !== 'leader') return undefined;
   if (id === broker.id) return 0;
@@ -120,7 +120,7 @@ function lagOf(broker: Broker, group: GroupId, id: BrokerId): number | undefined
 }
 
 /** The leader counts what is committed; anybody else goes by what the leader says is in sync. */
-function isLagging(broker: Broker, group: GroupId, id: BrokerId): boolean {
+function isLagging(broker: ClusterBroker, group: GroupId, id: BrokerId): boolean {
   const raft = broker.group(group)?.raft;
   if (raft?.role === 'leader') {
     const match = raft.progress.get(id)?.match ?? 0;

@@ -1,6 +1,5 @@
 /** Who leads a partition, how that came about, and moving it. */
 
-import type { Broker } from '../../broker/broker.js';
 import { CLUSTER_SUBJECT } from '../../broker/metadata/cluster-host.js';
 import { noLeader, unknownPartition } from '../../broker/base/errors.js';
 import type { FailoverResult } from '../../broker/leadership/failover.js';
@@ -22,6 +21,7 @@ import {
 import { confirmedReplica } from '../call/leader-replica.js';
 import type { Call, PartitionRef } from '../call/operation.js';
 import { knownTopic } from '../topics/topics.js';
+import type { ClusterBroker } from './cluster-broker.js';
 
 /** Changes of leadership that one call lists. */
 const FAILOVERS_MAX = 1_000;
@@ -49,7 +49,7 @@ export interface PartitionLeader {
 
 /** Waits for an election that runs. @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NO_LEADER, NOT_LEADER */
 export async function partitionLeader(
-  broker: Broker,
+  broker: ClusterBroker,
   request: PartitionLeaderRequest,
   { timeoutMs, reach }: Call,
 ): Promise<PartitionLeader> {
@@ -91,7 +91,7 @@ export interface PartitionFailoverRequest extends TransferLeadershipRequest {
 
 /** Makes "this broker does not lead the partition" true; see broker/failover.ts. */
 export async function partitionFailover(
-  broker: Broker,
+  broker: ClusterBroker,
   request: PartitionFailoverRequest,
   { timeoutMs }: Call,
 ): Promise<FailoverResult> {
@@ -104,7 +104,7 @@ export async function partitionFailover(
 
 /** Moves the leadership away from the broker that has it now. */
 export async function transferLeadership(
-  broker: Broker,
+  broker: ClusterBroker,
   request: TransferLeadershipRequest,
   { timeoutMs }: Call,
 ): Promise<FailoverResult> {
@@ -130,7 +130,7 @@ export interface WatchLeadershipRequest extends WatchRequest {
 
 /** Begins to tell of changes; `resume` of the watch sends the first. @throws As `LeadershipWatches.watch`. */
 export function watchLeadership(
-  broker: Broker,
+  broker: ClusterBroker,
   { topics, afterSequence, sink }: WatchLeadershipRequest,
   { access, whenRefused }: Call,
 ): Watch {
@@ -170,7 +170,7 @@ export interface ListFailoversRequest {
 
 /** Changes of leadership, the newest first; that a partition got its first leader is none. */
 export function listFailovers(
-  broker: Broker,
+  broker: ClusterBroker,
   { topic, partition, limit = FAILOVERS_DEFAULT }: ListFailoversRequest,
   { access }: Call,
 ): readonly LeadershipChange[] {
@@ -191,7 +191,7 @@ export function listFailovers(
 }
 
 /** Why a partition, or the cluster metadata, is led as it is. */
-export function explainLeader(broker: Broker, request: PartitionRef): Explanation {
+export function explainLeader(broker: ClusterBroker, request: PartitionRef): Explanation {
   const { topic, partition } = request;
   checkPartitionRef(request);
   const isController = topic === CLUSTER_SUBJECT.topic && partition === CLUSTER_SUBJECT.partition;
@@ -201,7 +201,7 @@ export function explainLeader(broker: Broker, request: PartitionRef): Explanatio
 }
 
 /** @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION; the history names the cluster metadata as a topic too */
-function checkKnown(broker: Broker, topic: string, partition?: number): void {
+function checkKnown(broker: ClusterBroker, topic: string, partition?: number): void {
   checkTopicName(topic);
   if (topic === CLUSTER_SUBJECT.topic) return;
   const { partitions } = knownTopic(broker, topic);

@@ -1,6 +1,5 @@
 /** Where the replicas of partitions are, how they move, and how far each is. */
 
-import type { Broker } from '../../broker/broker.js';
 import { submitCommand } from '../../broker/metadata/submit.js';
 import type { PartitionAssignment } from '../../cluster/cluster-types.js';
 import { isSettled } from '../../cluster/desired.js';
@@ -11,10 +10,11 @@ import { checkCount, checkDistinct, checkName, checkPartitionRef, checkTopicName
 import { leaderReplica } from '../call/leader-replica.js';
 import type { Call, PartitionRef } from '../call/operation.js';
 import { knownTopic } from '../topics/topics.js';
+import type { ClusterBroker } from './cluster-broker.js';
 
 /** Moves the replicas of a partition. @throws BellwetherError REASSIGNMENT_REFUSED, or as submitCommand. */
 export async function reassignPartition(
-  broker: Broker,
+  broker: ClusterBroker,
   { topic, partition, replicas }: Move,
   { timeoutMs }: Call,
 ): Promise<void> {
@@ -27,7 +27,7 @@ export async function reassignPartition(
 
 /** Moves the replicas back. @throws BellwetherError NO_REASSIGNMENT, or as submitCommand. */
 export async function cancelReassignment(
-  broker: Broker,
+  broker: ClusterBroker,
   { topic, partition }: PartitionRef,
   { timeoutMs }: Call,
 ): Promise<void> {
@@ -36,7 +36,7 @@ export async function cancelReassignment(
 }
 
 /** The partitions whose members are not yet where they belong, as this broker knows; by topic and number. */
-export function listReassignments(broker: Broker): PartitionAssignment[] {
+export function listReassignments(broker: ClusterBroker): PartitionAssignment[] {
   const { state } = broker.cluster;
   return [...state.byGroup.values()]
     .filter(({ group }) => !isSettled(state, group))
@@ -52,7 +52,7 @@ export interface LogSummary {
 }
 
 /** How much the partitions of a topic hold that this broker leads. @throws BellwetherError as `knownTopic` */
-export function describeLogs(broker: Broker, { topic }: { readonly topic: string }): LogSummary[] {
+export function describeLogs(broker: ClusterBroker, { topic }: { readonly topic: string }): LogSummary[] {
   checkTopicName(topic);
   return knownTopic(broker, topic).partitions.flatMap(({ partition, group }) => {
     const replica = broker.replica(group);
@@ -78,7 +78,7 @@ export interface MemberDescription {
  * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER, NO_LEADER.
  */
 export function describeReplication(
-  broker: Broker,
+  broker: ClusterBroker,
   request: PartitionRef,
 ): { readonly term: number; readonly members: readonly MemberDescription[] } {
   checkPartitionRef(request);

@@ -6,7 +6,6 @@ import type { Committer, ConsumerGroupOffset } from '../../log/consumer-group-of
 import { encodeOffsetCommit } from '../../log/offset-commit.js';
 import { type BrokerId, ENTRY_KIND } from '../../raft/types.js';
 import { asOffset } from '../../records/offset.js';
-import type { Broker } from '../../broker/broker.js';
 import { checkNoMembers } from '../../broker/partition/group-deletion.js';
 import { GROUPS_TOPIC, partitionOfGroup } from '../../groups/groups-topic.js';
 import type { RequestedCommit } from '../../broker/partition/offset-commits.js';
@@ -15,6 +14,7 @@ import { INT32_MAX } from '../../base/limits.js';
 import { checkCount, checkInt, checkName, checkOffset, checkPartitionRef, invalid } from '../call/fields.js';
 import { assignmentOf } from '../call/leader-replica.js';
 import type { Call, PartitionRef } from '../call/operation.js';
+import type { GroupsBroker } from './groups-broker.js';
 
 /** Partitions that one request may name. */
 const PARTITIONS_OF_REQUEST_MAX = 1_000;
@@ -45,7 +45,7 @@ function checkGroupRequest({ group, partitions }: GroupRequest): void {
  * for those that fenced the committer: sending it again would not help.
  */
 export async function commitOffsets(
-  broker: Broker,
+  broker: GroupsBroker,
   { group, offsets, generation, claim = false }: CommitOffsetsRequest,
   { timeoutMs }: Call,
 ): Promise<void> {
@@ -65,7 +65,7 @@ export async function commitOffsets(
 }
 
 /** The partition whose leader coordinates a group; as if there were one until it is made. */
-export function groupPartition(broker: Broker, group: string): PartitionRef {
+export function groupPartition(broker: GroupsBroker, group: string): PartitionRef {
   const count = broker.cluster.state.topics.get(GROUPS_TOPIC)?.partitions.length ?? 1;
   return { topic: GROUPS_TOPIC, partition: partitionOfGroup(group, count) };
 }
@@ -77,7 +77,7 @@ export function groupPartition(broker: Broker, group: string): PartitionRef {
  * @throws BellwetherError FEATURE_LEVEL_TOO_LOW, or as `commitOffsets`.
  */
 export async function deleteOffsets(
-  broker: Broker,
+  broker: GroupsBroker,
   request: GroupRequest,
   { timeoutMs }: Pick<Call, 'timeoutMs'>,
 ): Promise<void> {
@@ -110,7 +110,7 @@ interface Target {
   readonly commit: RequestedCommit;
 }
 
-async function commitAll(broker: Broker, targets: readonly Target[], timeoutMs: number): Promise<void> {
+async function commitAll(broker: GroupsBroker, targets: readonly Target[], timeoutMs: number): Promise<void> {
   const commits = targets.map(({ assignment, commit }) => commitOne(broker, assignment, commit, timeoutMs));
   const failures: unknown[] = [];
   for (const commit of await Promise.allSettled(commits)) {
@@ -121,7 +121,7 @@ async function commitAll(broker: Broker, targets: readonly Target[], timeoutMs: 
 
 /** Stores what a consumer group has committed in one partition, at its leader. @throws As `PartitionHost.commitOffset` */
 export async function commitOne(
-  broker: Broker,
+  broker: GroupsBroker,
   assignment: PartitionAssignment,
   commit: RequestedCommit,
   timeoutMs: number,
@@ -171,7 +171,7 @@ function isNotApplied(error: unknown): boolean {
 
 /** Committed offsets, in the order asked for; undefined where the group has committed none. */
 export async function fetchOffsets(
-  broker: Broker,
+  broker: GroupsBroker,
   request: GroupRequest,
   { timeoutMs }: Pick<Call, 'timeoutMs'>,
 ): Promise<(ConsumerGroupOffset | undefined)[]> {
@@ -192,7 +192,7 @@ export async function fetchOffsets(
 
 /** The same for any number of partitions. */
 export async function fetchAllOffsets(
-  broker: Broker,
+  broker: GroupsBroker,
   group: string,
   partitions: readonly PartitionRef[],
   call: Pick<Call, 'timeoutMs'>,
@@ -206,7 +206,7 @@ export async function fetchAllOffsets(
 }
 
 async function readFrom(
-  broker: Broker,
+  broker: GroupsBroker,
   leader: BrokerId,
   consumerGroup: string,
   led: readonly PartitionAssignment[],
@@ -225,7 +225,7 @@ async function readFrom(
 }
 
 async function leaderOf(
-  broker: Broker,
+  broker: GroupsBroker,
   assignment: PartitionAssignment,
   timeoutMs: number,
 ): Promise<BrokerId> {

@@ -1,6 +1,5 @@
 /** Where a consumer group is coordinated: at the leader of the partition that keeps its generations. */
 
-import type { Broker } from '../../broker/broker.js';
 import type { PartitionHost } from '../../broker/partition/partition-host.js';
 import { ConsumerGroup } from '../../groups/consumer-group.js';
 import { subscribedTopics } from '../../groups/consumer-protocol.js';
@@ -10,6 +9,7 @@ import { asOffset } from '../../records/offset.js';
 import { fetchAllOffsets, groupPartition } from './consumer-groups.js';
 import { decodeKeptGroup, encodeKeptGroup } from './kept-group.js';
 import type { PartitionRef } from '../call/operation.js';
+import type { GroupsBroker } from './groups-broker.js';
 
 /** How long a generation may take until it is on a quorum. */
 const STORE_MS_MAX = 5_000;
@@ -23,14 +23,14 @@ export interface GroupHome {
 }
 
 /** Undefined where this broker does not coordinate the group. */
-export function homeOf(broker: Broker, group: string): GroupHome | undefined {
+export function homeOf(broker: GroupsBroker, group: string): GroupHome | undefined {
   const ref = groupPartition(broker, group);
   const assignment = broker.cluster.state.partition(ref.topic, ref.partition);
   return assignment && homeAt(broker, assignment.group);
 }
 
 /** The groups that belong to a partition; undefined where this broker does not lead it. */
-export function homeAt(broker: Broker, groupId: GroupId): GroupHome | undefined {
+export function homeAt(broker: GroupsBroker, groupId: GroupId): GroupHome | undefined {
   const partition = broker.replica(groupId);
   if (partition?.group.raft.leadsWithCommit !== true) return undefined;
   const { id, raft, appliedIndex } = partition.group;
@@ -51,7 +51,7 @@ export function homeAt(broker: Broker, groupId: GroupId): GroupHome | undefined 
  * Goes on with the groups whose members another coordinator has kept. Not after a start of all brokers: members that ended with
  * them would be waited for, and the others join anew within milliseconds.
  */
-function restoreGroups(broker: Broker, home: GroupHome): void {
+function restoreGroups(broker: GroupsBroker, home: GroupHome): void {
   if (broker.table.previousLeaderOf(home.partition.assignment.group) === undefined) return;
   for (const [name, { generation, note }] of home.partition.log.consumerGroups) {
     const kept = note === undefined ? undefined : decodeKeptGroup(note);
@@ -60,7 +60,7 @@ function restoreGroups(broker: Broker, home: GroupHome): void {
 }
 
 /** The group, which is made where it is not known. */
-export function groupAt(broker: Broker, home: GroupHome, name: string): ConsumerGroup {
+export function groupAt(broker: GroupsBroker, home: GroupHome, name: string): ConsumerGroup {
   const known = home.groups.get(name);
   if (known !== undefined) return known;
   const group: ConsumerGroup = new ConsumerGroup({
@@ -93,7 +93,7 @@ export function groupAt(broker: Broker, home: GroupHome, name: string): Consumer
  * any more. Undefined when there is no greater one.
  */
 async function storeGeneration(
-  broker: Broker,
+  broker: GroupsBroker,
   home: PartitionHost,
   group: string,
   topics: ReadonlySet<string>,
@@ -108,7 +108,7 @@ async function storeGeneration(
 }
 
 /** Every partition of those topics that are there. */
-export function partitionsOf(broker: Broker, topics: Iterable<string>): PartitionRef[] {
+export function partitionsOf(broker: GroupsBroker, topics: Iterable<string>): PartitionRef[] {
   return [...topics].flatMap(
     (topic) =>
       broker.cluster.state.topics.get(topic)?.partitions.map(({ partition }) => ({ topic, partition })) ?? [],

@@ -1,11 +1,11 @@
 /** The consumer groups of a broker: those that it coordinates, and those that have committed in partitions which it leads. */
 
-import type { Broker } from '../../broker/broker.js';
 import { GROUPS_TOPIC } from '../../groups/groups-topic.js';
 import type { GroupState } from '../../groups/membership.js';
 import { checkInt } from '../call/fields.js';
 import { homeAt } from './group-home.js';
 import type { Call } from '../call/operation.js';
+import type { GroupsBroker } from './groups-broker.js';
 
 export interface ListGroupsRequest {
   readonly pageSize?: number | undefined;
@@ -39,7 +39,7 @@ const PAGE_SIZE_MAX = 1_000;
 const ENTRIES_A_TURN = 20_000;
 
 export async function listGroups(
-  broker: Broker,
+  broker: GroupsBroker,
   { pageSize = PAGE_SIZE_MAX, pageToken }: ListGroupsRequest,
   { access }: Call,
 ): Promise<GroupPage> {

@@ -3,7 +3,6 @@
  * all others refuse with `notCoordinator`.
  */
 
-import type { Broker } from '../../broker/broker.js';
 import { asDefect, noLeader } from '../../broker/base/errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { ConsumerGroup } from '../../groups/consumer-group.js';
@@ -30,6 +29,7 @@ import { checkName, invalid } from '../call/fields.js';
 import { groupAt, homeOf, partitionsOf } from './group-home.js';
 import type { Call, PartitionRef } from '../call/operation.js';
 import { createTopic } from '../topics/topics.js';
+import type { GroupsBroker } from './groups-broker.js';
 
 const NOT_COORDINATOR: Refusal = { refusal: 'notCoordinator' };
 
@@ -42,7 +42,7 @@ export interface OfGroup {
  *
  * @throws BellwetherError NO_LEADER, or as `createTopic`
  */
-export async function findGroup(broker: Broker, { group }: OfGroup, call: Call): Promise<PartitionRef> {
+export async function findGroup(broker: GroupsBroker, { group }: OfGroup, call: Call): Promise<PartitionRef> {
   checkName('group', group);
   const { topics } = broker.cluster.state;
   if (!topics.has(GROUPS_TOPIC)) {
@@ -55,7 +55,7 @@ export async function findGroup(broker: Broker, { group }: OfGroup, call: Call):
 }
 
 /** The broker that coordinates a group. @throws BellwetherError as `findGroup` */
-export async function findCoordinator(broker: Broker, request: OfGroup, call: Call): Promise<BrokerId> {
+export async function findCoordinator(broker: GroupsBroker, request: OfGroup, call: Call): Promise<BrokerId> {
   const home = await findGroup(broker, request, call);
   const assignment = broker.cluster.state.partition(home.topic, home.partition);
   const leader = assignment && broker.table.leaderOf(assignment.group);
@@ -65,7 +65,7 @@ export async function findCoordinator(broker: Broker, request: OfGroup, call: Ca
 
 /** Resolves once all members have joined, or the time for that is over. */
 export function joinGroup(
-  broker: Broker,
+  broker: GroupsBroker,
   { group, ...request }: JoinRequest & OfGroup,
 ): Promise<Joined | Refusal> | Joined | Refusal {
   checkName('group', group);
@@ -75,7 +75,7 @@ export function joinGroup(
 
 /** Resolves with what the member has, once the leader has assigned it. */
 export function syncGroup(
-  broker: Broker,
+  broker: GroupsBroker,
   { group, ...request }: SyncRequest & OfGroup,
 ): Promise<Synced | Refusal> | Synced | Refusal {
   const known = groupHere(broker, group);
@@ -84,7 +84,7 @@ export function syncGroup(
 
 /** Undefined when all is well. */
 export function heartbeatGroup(
-  broker: Broker,
+  broker: GroupsBroker,
   { group, ...member }: MemberRef & OfGroup,
 ): Refusal | undefined {
   const known = groupHere(broker, group);
@@ -92,14 +92,14 @@ export function heartbeatGroup(
 }
 
 export function leaveGroup(
-  broker: Broker,
+  broker: GroupsBroker,
   { group, members }: OfGroup & { readonly members: readonly Omit<MemberRef, 'generation'>[] },
 ): (Refusal | undefined)[] {
   const known = groupHere(broker, group);
   return members.map((member) => (isRefusal(known) ? known : known.leave(member)));
 }
 
-function groupHere(broker: Broker, name: string): ConsumerGroup | Refusal {
+function groupHere(broker: GroupsBroker, name: string): ConsumerGroup | Refusal {
   const home = homeOf(broker, name);
   return home === undefined ? NOT_COORDINATOR : (home.groups.get(name) ?? { refusal: 'unknownMember' });
 }
@@ -116,7 +116,7 @@ export interface CommitAsMemberRequest extends OfGroup {
  * stored.
  */
 export async function commitAsMember(
-  broker: Broker,
+  broker: GroupsBroker,
   { group, member, offsets }: CommitAsMemberRequest,
   { timeoutMs, access }: Call,
 ): Promise<Refusal | (BellwetherError | undefined)[]> {
@@ -164,7 +164,7 @@ export async function commitAsMember(
 }
 
 async function forgotten(
-  broker: Broker,
+  broker: GroupsBroker,
   group: string,
   { topic, partition }: PartitionRef,
   timeoutMs: number,
@@ -173,7 +173,7 @@ async function forgotten(
 }
 
 async function storedIn(
-  broker: Broker,
+  broker: GroupsBroker,
   group: string,
   partition: PartitionRef,
   timeoutMs: number,
@@ -188,7 +188,7 @@ export interface CommittedOffset extends PartitionRef {
 
 /** All that a group has committed; in these partitions, or in all. What is not there, or not to be seen, is left out. */
 export async function committedOffsets(
-  broker: Broker,
+  broker: GroupsBroker,
   { group, partitions }: OfGroup & { readonly partitions?: readonly PartitionRef[] | undefined },
   call: Call,
 ): Promise<CommittedOffset[]> {
@@ -207,7 +207,7 @@ export async function committedOffsets(
 
 /** The groups that this broker coordinates: those with members, and those that have committed. */
 export function coordinatedGroups(
-  broker: Broker,
+  broker: GroupsBroker,
   _request: unknown,
   { access }: Pick<Call, 'access'>,
 ): { readonly group: string; readonly description: GroupDescription }[] {
@@ -226,7 +226,10 @@ export function coordinatedGroups(
 const NO_MEMBERS: GroupDescription = { state: 'Empty', protocolType: '', protocol: '', members: [] };
 
 /** Undefined for a group that nobody has heard of. */
-export function describeGroup(broker: Broker, { group }: OfGroup): GroupDescription | Refusal | undefined {
+export function describeGroup(
+  broker: GroupsBroker,
+  { group }: OfGroup,
+): GroupDescription | Refusal | undefined {
   const home = homeOf(broker, group);
   if (home === undefined) return NOT_COORDINATOR;
   const known = home.groups.get(group)?.describe() ?? NO_MEMBERS;
@@ -247,7 +250,7 @@ export interface GroupMembers {
 }
 
 /** Who the members of a group are. @throws BellwetherError NO_LEADER while nobody is known to coordinate it */
-export function listMembers(broker: Broker, { group }: OfGroup): GroupMembers {
+export function listMembers(broker: GroupsBroker, { group }: OfGroup): GroupMembers {
   checkName('group', group);
   const found = describeGroup(broker, { group });
   if (found === undefined) return { state: undefined, members: [] };
@@ -267,7 +270,7 @@ export function listMembers(broker: Broker, { group }: OfGroup): GroupMembers {
 
 /** Deletes all that a group without members has; false when it has nothing. */
 export async function deleteGroup(
-  broker: Broker,
+  broker: GroupsBroker,
   { group }: OfGroup,
   call: Call,
 ): Promise<Refusal | boolean> {

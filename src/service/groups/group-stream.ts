@@ -3,7 +3,6 @@
  * that members come or go: then it opens the next stream for the next share. A member whose stream breaks is gone at once.
  */
 
-import type { Broker } from '../../broker/broker.js';
 import { asDefect } from '../../broker/base/errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { ConsumerGroup } from '../../groups/consumer-group.js';
@@ -25,6 +24,7 @@ import { checkCount, checkName, checkTopicName, invalid } from '../call/fields.j
 import { groupPartition } from './consumer-groups.js';
 import { groupAt, homeOf, partitionsOf } from './group-home.js';
 import type { Call, Caller, PartitionRef } from '../call/operation.js';
+import type { GroupsBroker } from './groups-broker.js';
 
 const TOPICS_MAX = 1_000;
 /** How long a member may take to come back for its next share: what it is at must be done until then. */
@@ -59,7 +59,7 @@ export interface GroupStreamRequest {
 
 /** @returns What is to be called when the member is gone. @throws BellwetherError NOT_LEADER, NO_LEADER, INVALID_REQUEST */
 export function openGroupStream(
-  broker: Broker,
+  broker: GroupsBroker,
   request: GroupStreamRequest,
   { caller, whenRefused }: Call,
 ): () => void {
@@ -85,7 +85,7 @@ export function openGroupStream(
 }
 
 class GroupStream {
-  readonly #broker: Broker;
+  readonly #broker: GroupsBroker;
   readonly #group: ConsumerGroup;
   readonly #request: GroupStreamRequest;
   readonly #caller: Caller;
@@ -98,7 +98,7 @@ class GroupStream {
   #isOpen = true;
   #isSentAway = false;
 
-  constructor(broker: Broker, group: ConsumerGroup, request: GroupStreamRequest, caller: Caller) {
+  constructor(broker: GroupsBroker, group: ConsumerGroup, request: GroupStreamRequest, caller: Caller) {
     this.#broker = broker;
     this.#group = group;
     this.#request = request;
@@ -190,13 +190,13 @@ class GroupStream {
 }
 
 /** Differs once any of the topics has more partitions, comes, goes, or is another one of its name. */
-function extentOf({ cluster: { state } }: Broker, topics: readonly string[]): string {
+function extentOf({ cluster: { state } }: GroupsBroker, topics: readonly string[]): string {
   const extents = topics.map((topic) => [state.topicId(topic), state.topics.get(topic)?.partitions.length]);
   return JSON.stringify(extents);
 }
 
 /** The topics that any member wants, and what each member gets of them. */
-function sharesOf(broker: Broker, members: readonly JoinedMember[]) {
+function sharesOf(broker: GroupsBroker, members: readonly JoinedMember[]) {
   const wishers = members.map(({ memberId, metadata }) => ({ memberId, topics: subscribedTopics(metadata) }));
   const topics = [...new Set(wishers.flatMap((wisher) => wisher.topics))].sort();
   const extent = extentOf(broker, topics);

@@ -7,8 +7,7 @@
 
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { PartitionAssignment } from '../../cluster/cluster-types.js';
-import type { Broker } from '../../broker/broker.js';
-import type { ClientStream } from '../../broker/admission/client-streams.js';
+import type { ClientStream, ClientStreams } from '../admission/client-streams.js';
 import type { Access } from '../call/access.js';
 import { bytesOf } from '../call/pace.js';
 import { checkInt, checkOffset, checkPartitionRef } from '../call/fields.js';
@@ -16,6 +15,7 @@ import { assignmentOf, confirmedReplica } from '../call/leader-replica.js';
 import type { Call, PartitionRef } from '../call/operation.js';
 import { LIMITS } from '../../broker/base/limits.js';
 import type { Fetched, PartitionHost } from '../../broker/partition/partition-host.js';
+import type { RecordsBroker } from './records-broker.js';
 
 export interface ConsumeRequest extends PartitionRef {
   /** An offset from 0, the log start, the high watermark, or the first record of a time. */
@@ -52,9 +52,9 @@ type Standing = 'here' | 'elsewhere' | 'nowhere';
  * TOO_MANY_STREAMS; where the start or the end depends on what is committed, as `listOffset`.
  */
 export async function consume(
-  broker: Broker,
+  broker: RecordsBroker,
   request: ConsumeRequest,
-  { access, whenRefused }: Call,
+  { access, clientState: { streams }, whenRefused }: Call,
 ): Promise<void> {
   const { start, endOffset, bytesMax, sink } = request;
   checkPartitionRef(request);
@@ -62,8 +62,8 @@ export async function consume(
   if (typeof start === 'object') checkOffset('timestamp_ms', start.timestampMs);
   checkOffset('end_offset', endOffset);
   checkInt('max_bytes', bytesMax, 1, LIMITS.fetchBytesMax);
-  const reader = new Reader(broker, request, assignmentOf(broker, request), access);
-  const leave = broker.streams.consume.add(reader);
+  const reader = new Reader(broker, streams, request, assignmentOf(broker, request), access);
+  const leave = streams.consume.add(reader);
   const unwatch = reader.watch();
   const forget = whenRefused((error) => reader.stop(error));
   sink.onChange(() => {
@@ -75,12 +75,13 @@ export async function consume(
     unwatch();
     forget();
     leave();
-    broker.streams.consumeRoom.leave(reader);
+    streams.consumeRoom.leave(reader);
   }
 }
 
 class Reader implements ClientStream {
-  readonly #broker: Broker;
+  readonly #broker: RecordsBroker;
+  readonly #streams: ClientStreams;
   readonly #request: ConsumeRequest;
   readonly #assignment: PartitionAssignment;
   readonly #access: Access;
@@ -90,9 +91,16 @@ class Reader implements ClientStream {
   #isWoken = false;
   #wake: (() => void) | undefined;
 
-  constructor(broker: Broker, request: ConsumeRequest, assignment: PartitionAssignment, access: Access) {
+  constructor(
+    broker: RecordsBroker,
+    streams: ClientStreams,
+    request: ConsumeRequest,
+    assignment: PartitionAssignment,
+    access: Access,
+  ) {
     this.#access = access;
     this.#broker = broker;
+    this.#streams = streams;
     this.#request = request;
     this.#assignment = assignment;
     this.#standing = this.#look();
@@ -147,7 +155,7 @@ class Reader implements ClientStream {
         cancel();
         continue;
       }
-      const { consumeRoom: room } = this.#broker.streams;
+      const { consumeRoom: room } = this.#streams;
       if (!room.enter(this)) {
         await this.#woken();
         continue;
@@ -198,7 +206,7 @@ class Reader implements ClientStream {
 
   /** An even share of what all streams may hold, and no more than the client wants. */
   #bytesMax(): number {
-    const share = Math.floor(LIMITS.consumeBytesMax / this.#broker.streams.consume.count);
+    const share = Math.floor(LIMITS.consumeBytesMax / this.#streams.consume.count);
     return Math.min(this.#request.bytesMax ?? LIMITS.fetchBytesDefault, share, this.#access.pace.bytesMax);
   }
 

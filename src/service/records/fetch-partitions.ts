@@ -1,6 +1,5 @@
 /** Reads many partitions at once, as Kafka's Fetch does: one wait, and one bound, for all of them together. */
 
-import type { Broker } from '../../broker/broker.js';
 import type { Fetched, PartitionHost } from '../../broker/partition/partition-host.js';
 import { asDefect } from '../../broker/base/errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -12,6 +11,7 @@ import { leaderReplica } from '../call/leader-replica.js';
 import type { Call, PartitionRef } from '../call/operation.js';
 import { bytesOf, paced } from '../call/pace.js';
 import { nameOf } from '../topics/topic-lookup.js';
+import type { RecordsBroker } from './records-broker.js';
 
 /** How long a fetch of Kafka's protocol waits for room before it is answered without records. */
 const FETCH_ROOM_WAIT_MS = 5_000;
@@ -39,7 +39,7 @@ export type FetchOutcome = Fetched | BellwetherError;
 
 /** The leaders among them answer; each other partition has its error, which ends the wait. */
 export async function fetchPartitions(
-  broker: Broker,
+  broker: RecordsBroker,
   { partitions: wanted, bytesMin, bytesMax, waitMs }: FetchPartitionsRequest,
   call: Call,
 ): Promise<{
@@ -60,7 +60,7 @@ export async function fetchPartitions(
     if (leftMs <= 0 || signal?.aborted === true || isEnough(replicaAt, partitions, bytesMin)) break;
     await somethingNew(broker, partitions, leftMs, signal);
   }
-  const { fetchRoom } = broker.streams;
+  const { fetchRoom } = call.clientState.streams;
   const atOnce = Math.min(bytesMax, access.pace.bytesMax, fetchRoom.shareBytes);
   const wantedBytes = Math.min(bytesToRead(replicaAt, partitions), Math.max(atOnce, BATCH_BYTES_MAX));
   const isOwing = access.pace.delayMs('read') > 0;
@@ -87,7 +87,7 @@ export async function fetchPartitions(
 type ReplicaAt = (partition: FetchedPartition) => PartitionHost;
 
 /** The replica to read, where this broker leads it in the term that the reader knows. */
-function replicaOf(broker: Broker, partition: FetchedPartition, access: Access): PartitionHost {
+function replicaOf(broker: RecordsBroker, partition: FetchedPartition, access: Access): PartitionHost {
   nameOf(broker, partition, access);
   checkPartitionRef(partition);
   access.check('read', partition.topic);
@@ -130,7 +130,7 @@ function bytesToRead(replicaAt: ReplicaAt, partitions: readonly FetchedPartition
 
 /** Resolves when any of the partitions has more committed records, or may have another leader; at the latest after `waitMs`. */
 function somethingNew(
-  broker: Broker,
+  broker: RecordsBroker,
   partitions: readonly FetchedPartition[],
   waitMs: number,
   signal: AbortSignal | undefined,

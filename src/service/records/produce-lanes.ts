@@ -4,11 +4,12 @@
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import type { Broker } from '../../broker/broker.js';
 import { WriteTimes } from '../../metrics/write-phases.js';
 import { appendBatch, noteAcknowledged, type ProduceRequest } from './records.js';
 import type { Produced } from '../../broker/partition/partition-host.js';
 import { asDefect } from '../../broker/base/errors.js';
+import type { ClientState } from '../admission/client-state.js';
+import type { RecordsBroker } from './records-broker.js';
 
 /** Most unanswered bytes and requests of one produce stream; at either limit it is not read on. */
 const PRODUCE_STREAM_BYTES_MAX = 4_194_304;
@@ -42,15 +43,21 @@ interface Lane {
 }
 
 export class ProduceLanes {
-  readonly #broker: Broker;
+  readonly #broker: RecordsBroker;
+  readonly #clientState: ClientState;
   readonly #answer: (id: number, outcome: ProduceOutcome) => void;
   readonly #lanes = new Map<string, Lane>();
   #requests = 0;
   #bytes = 0;
 
   /** `answer` is called once for each write. */
-  constructor(broker: Broker, answer: (id: number, outcome: ProduceOutcome) => void) {
+  constructor(
+    broker: RecordsBroker,
+    clientState: ClientState,
+    answer: (id: number, outcome: ProduceOutcome) => void,
+  ) {
     this.#broker = broker;
+    this.#clientState = clientState;
     this.#answer = answer;
   }
 
@@ -119,7 +126,7 @@ export class ProduceLanes {
     for (;;) {
       const leftMs = Math.max(1, deadlineMs - clock.monotonicMs());
       try {
-        return await appendBatch(this.#broker, request, leftMs, times, appended);
+        return await appendBatch(this.#broker, this.#clientState, request, leftMs, times, appended);
       } catch (error) {
         if (!(error instanceof BellwetherError)) return asDefect(error);
         if (error.reason !== 'UNCOMMITTED_BYTES_EXCEEDED' || !(await this.#room(request, deadlineMs))) {

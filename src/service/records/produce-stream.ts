@@ -1,12 +1,13 @@
 /** The writes of one client on one stream: read as fast as they are answered, and all answered that were read. */
 
-import type { Broker } from '../../broker/broker.js';
-import type { ClientStream } from '../../broker/admission/client-streams.js';
+import type { ClientStream } from '../admission/client-streams.js';
 import { asDefect } from '../../broker/base/errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Access } from '../call/access.js';
 import type { Call } from '../call/operation.js';
 import { type LaneRequest, ProduceLanes, type ProduceOutcome } from './produce-lanes.js';
+import type { ClientState } from '../admission/client-state.js';
+import type { RecordsBroker } from './records-broker.js';
 
 /** How long a stopping broker listens for more requests of a produce stream before it ends it. */
 const STREAM_QUIET_MS = 50;
@@ -24,12 +25,12 @@ export interface ProducingClient {
 
 /** @throws BellwetherError TOO_MANY_STREAMS, SHUTTING_DOWN */
 export function openProduceStream(
-  broker: Broker,
+  broker: RecordsBroker,
   client: ProducingClient,
-  { access, whenRefused }: Call,
+  { access, clientState, whenRefused }: Call,
 ): ProduceStream {
-  const stream = new ProduceStream(broker, client, access);
-  const leave = broker.streams.produce.add(stream);
+  const stream = new ProduceStream(broker, clientState, client, access);
+  const leave = clientState.streams.produce.add(stream);
   const forget = whenRefused((error) => stream.refuse(error));
   stream.onEnded(() => {
     forget();
@@ -39,7 +40,7 @@ export function openProduceStream(
 }
 
 class ProduceStream implements ClientStream {
-  readonly #broker: Broker;
+  readonly #broker: RecordsBroker;
   readonly #client: ProducingClient;
   readonly #access: Access;
   readonly #lanes: ProduceLanes;
@@ -55,11 +56,11 @@ class ProduceStream implements ClientStream {
   /** The client may write nothing any more: why. */
   #refused: BellwetherError | undefined;
 
-  constructor(broker: Broker, client: ProducingClient, access: Access) {
+  constructor(broker: RecordsBroker, clientState: ClientState, client: ProducingClient, access: Access) {
     this.#broker = broker;
     this.#access = access;
     this.#client = client;
-    this.#lanes = new ProduceLanes(broker, (id, outcome) => {
+    this.#lanes = new ProduceLanes(broker, clientState, (id, outcome) => {
       client.answer(id, outcome);
       this.pace();
       if (this.#isHalfClosed || this.#refused !== undefined) this.#endWhenAnswered();

@@ -12,7 +12,6 @@ import { validateRecordBatch } from '../../records/batch-validate.js';
 import { asOffset, type Offset } from '../../records/offset.js';
 import { WriteTimes } from '../../metrics/write-phases.js';
 import { hasAppendTimes, isCompacted } from '../../cluster/topic-config.js';
-import type { Broker } from '../../broker/broker.js';
 import { LIMITS } from '../../broker/base/limits.js';
 import type {
   Acks,
@@ -21,8 +20,8 @@ import type {
   Produced,
   ProduceOptions,
 } from '../../broker/partition/partition-host.js';
-import type { ProducerIdentity } from '../../broker/metadata/producer-ids.js';
-import { refusedBatch } from '../../broker/partition/record-checks.js';
+import type { ProducerIdentity } from '../admission/producer-ids.js';
+import { refusedBatch } from '../admission/record-checks.js';
 import { checkFeatureLevel, notEnoughInSync } from '../../broker/base/errors.js';
 import { checkInt, checkOffset, checkPartitionRef } from '../call/fields.js';
 import { bytesOf, paced } from '../call/pace.js';
@@ -30,6 +29,8 @@ import { assignmentOf, confirmedReplica, leaderReplica } from '../call/leader-re
 import type { Call, PartitionRef } from '../call/operation.js';
 import { configOf } from '../topics/topics.js';
 import { BATCH_BYTES_MAX, BATCH_RECORDS_MAX } from '../../base/limits.js';
+import type { ClientState } from '../admission/client-state.js';
+import type { RecordsBroker } from './records-broker.js';
 
 /** Longest long poll. */
 export const FETCH_WAIT_MS_MAX = 30_000;
@@ -52,19 +53,19 @@ export interface ProduceRequest extends PartitionRef {
  * FENCED_PRODUCER (and as `confirmed` of reads.ts before these two), CORRUPT_RECORD_BATCH,
  * UNSUPPORTED_RECORD_BATCH, RECORD_BATCH_TOO_LARGE, REQUEST_TIMEOUT, COMMIT_TIMEOUT, LEADERSHIP_LOST.
  */
-export async function produce(broker: Broker, request: ProduceRequest, call: Call): Promise<Produced> {
+export async function produce(broker: RecordsBroker, request: ProduceRequest, call: Call): Promise<Produced> {
   const pause = paced(broker, 'write', call);
   const leftMs = typeof pause === 'number' ? pause : await pause;
   call.access.pace.moved('write', request.batch.length);
   const times = new WriteTimes(broker.clock.monotonicMs());
-  const produced = await appendBatch(broker, request, leftMs, times);
+  const produced = await appendBatch(broker, call.clientState, request, leftMs, times);
   noteAcknowledged(broker, request, times, produced);
   return produced;
 }
 
 /** To be called as the client is answered. */
 export function noteAcknowledged(
-  { metrics, clock, log }: Broker,
+  { metrics, clock, log }: RecordsBroker,
   { topic, partition, acks, batch }: ProduceRequest,
   times: WriteTimes,
   { recordCount, isDuplicate }: Produced,
@@ -80,14 +81,15 @@ export function noteAcknowledged(
  * produced after that comes behind it.
  */
 export async function appendBatch(
-  broker: Broker,
+  broker: RecordsBroker,
+  clientState: ClientState,
   request: ProduceRequest,
   timeoutMs: number,
   times: WriteTimes,
   appended?: () => void,
 ): Promise<Produced> {
   try {
-    return await write(broker, request, { timeoutMs, times, appended });
+    return await write(broker, clientState, request, { timeoutMs, times, appended });
   } catch (error) {
     if (error instanceof BellwetherError) noteRefusal(broker, request, error);
     throw error;
@@ -96,7 +98,7 @@ export async function appendBatch(
 
 /** Tells the partition of a batch that an idempotent producer will send again, and before those under way behind it. */
 function noteRefusal(
-  broker: Broker,
+  broker: RecordsBroker,
   { topic, partition, batch }: ProduceRequest,
   error: BellwetherError,
 ): void {
@@ -109,7 +111,8 @@ function noteRefusal(
 }
 
 async function write(
-  broker: Broker,
+  broker: RecordsBroker,
+  { streams, heldWrites, recordChecks }: ClientState,
   request: ProduceRequest,
   { timeoutMs, times, appended }: Omit<ProduceOptions, 'acks'>,
 ): Promise<Produced> {
@@ -130,8 +133,8 @@ async function write(
   if (LATER_CODECS.has(header.compression)) {
     checkFeatureLevel(broker.cluster.state.featureLevel, 2, 'to take records compressed with snappy or LZ4');
   }
-  return broker.streams.whileHeld(request.batch.length, async () => {
-    const held = broker.heldWrites.hold(assignment.group, request.batch.length, timeoutMs);
+  return streams.whileHeld(request.batch.length, async () => {
+    const held = heldWrites.hold(assignment.group, request.batch.length, timeoutMs);
     if (held !== undefined) {
       await held;
       times.admittedMs = broker.clock.monotonicMs();
@@ -139,7 +142,7 @@ async function write(
     }
     let partition = leaderReplica(broker, request);
     let { maxTimestampMs } = verdict;
-    const checked = broker.recordChecks.check(assignment.group, request.batch, verdict, deadlineMs);
+    const checked = recordChecks.check(assignment.group, request.batch, verdict, deadlineMs);
     if (checked !== undefined) {
       maxTimestampMs = await checked;
       broker.checkServing();
@@ -162,18 +165,18 @@ async function write(
 
 /** Names a producer that may send its batches again. @throws BellwetherError NO_LEADER, COMMIT_TIMEOUT. */
 export function initProducer(
-  broker: Broker,
+  _broker: RecordsBroker,
   _request: unknown,
-  { timeoutMs }: Call,
+  { clientState, timeoutMs }: Call,
 ): Promise<ProducerIdentity> {
-  return broker.producerIds.take(timeoutMs);
+  return clientState.producerIds.take(timeoutMs);
 }
 
 /**
  * A produce with acks all is refused before it is appended while fewer replicas are in sync than the topic
  * asks for, as in Kafka. Of a partition with fewer replicas it asks for all of them.
  */
-function checkInSync(broker: Broker, { assignment, group }: PartitionHost, asked: number): void {
+function checkInSync(broker: RecordsBroker, { assignment, group }: PartitionHost, asked: number): void {
   if (asked <= 1) return;
   const inSync = broker.table.leaderOf(group.id)?.inSyncReplicas.length ?? 0;
   const needed = Math.min(asked, group.raft.voters.length);
@@ -200,7 +203,11 @@ export interface FetchedFromTopic extends Fetched {
  *
  * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER, NO_LEADER, OFFSET_OUT_OF_RANGE, REQUEST_TIMEOUT.
  */
-export async function fetch(broker: Broker, request: FetchRequest, call: Call): Promise<FetchedFromTopic> {
+export async function fetch(
+  broker: RecordsBroker,
+  request: FetchRequest,
+  call: Call,
+): Promise<FetchedFromTopic> {
   const { offset, bytesMax = LIMITS.fetchBytesDefault, waitMs } = request;
   checkPartitionRef(request);
   checkOffset('offset', offset);
@@ -218,7 +225,7 @@ export async function fetch(broker: Broker, request: FetchRequest, call: Call): 
   }
   const topicId = broker.cluster.state.topicId(request.topic) ?? '';
   await partition.poll(offset, Math.min(waitMs, leftMs), call.signal);
-  const { fetchRoom } = broker.streams;
+  const { fetchRoom } = call.clientState.streams;
   const atOnce = Math.min(bytesMax, pace.bytesMax, fetchRoom.shareBytes);
   const wantedBytes = Math.min(partition.log.bytesFrom(asOffset(offset)), Math.max(atOnce, BATCH_BYTES_MAX));
   const lease = await fetchRoom.enter(wantedBytes, deadlineMs - broker.clock.monotonicMs(), call.signal);
@@ -236,7 +243,7 @@ export async function fetch(broker: Broker, request: FetchRequest, call: Call): 
   return { ...fetched, topicId };
 }
 
-function noRoomToFetch({ id }: Broker): BellwetherError {
+function noRoomToFetch({ id }: RecordsBroker): BellwetherError {
   const text = `the deadline passed while the answers to other fetches took all room at broker ${id}: fetch again`;
   return new BellwetherError('REQUEST_TIMEOUT', text, { metadata: { broker: id } });
 }
@@ -263,7 +270,7 @@ export interface ListedOffset {
  * TOO_MANY_READS, REQUEST_TIMEOUT.
  */
 export async function listOffset(
-  broker: Broker,
+  broker: RecordsBroker,
   request: ListOffsetRequest,
   { timeoutMs }: Call,
 ): Promise<ListedOffset> {
@@ -294,7 +301,7 @@ export interface DeleteRecordsRequest extends PartitionRef {
  * acks all.
  */
 export async function deleteRecords(
-  broker: Broker,
+  broker: RecordsBroker,
   request: DeleteRecordsRequest,
   { timeoutMs }: Call,
 ): Promise<Offset> {

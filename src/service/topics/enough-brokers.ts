@@ -4,7 +4,7 @@
  */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { asLogIndex, type BrokerId } from '../../raft/types.js';
-import type { Broker } from '../../broker/broker.js';
+import type { TopicsBroker } from './topics-broker.js';
 
 /** Consumer groups past their retention that a partition deletes at a time. */
 const REPLICATION_FACTOR_DEFAULT = 3;
@@ -28,7 +28,7 @@ export interface EnoughBrokers {
  * knows of no cluster.
  */
 export async function enoughBrokers(
-  broker: Broker,
+  broker: TopicsBroker,
   { topic, replicationFactor: asked }: AskedReplicas,
   timeoutMs: number,
 ): Promise<EnoughBrokers> {
@@ -53,14 +53,14 @@ export async function enoughBrokers(
 }
 
 /** First those that the cluster was started with, in their order. */
-function activeBrokers({ options, cluster }: Broker): BrokerId[] {
+function activeBrokers({ options, cluster }: TopicsBroker): BrokerId[] {
   const { brokers } = cluster.state;
   const known = [...new Set([...options.bootstrap.filter((id) => brokers.has(id)), ...brokers.keys()])];
   return known.filter((id) => brokers.get(id)?.status === 'ACTIVE');
 }
 
 /** Those that the cluster was started with and that were not there yet, and those that were added, or lost their disk. */
-function awaitedBrokers({ cluster }: Broker): BrokerId[] {
+function awaitedBrokers({ cluster }: TopicsBroker): BrokerId[] {
   const { brokers } = cluster.state;
   const unregistered = (cluster.members ?? []).filter((id) => !brokers.has(id));
   const withoutDisk = [...brokers.values()].filter(

@@ -1,17 +1,17 @@
 /** Where the replicas of new partitions go: where the cluster places them, or where whoever makes them wants them. */
 
-import type { Broker } from '../../broker/broker.js';
 import { candidatesOf, placeReplicas } from '../../cluster/placement.js';
 import { BROKERS_MAX, PARTITIONS_MAX } from '../../base/limits.js';
 import type { BrokerId } from '../../raft/types.js';
 import { checkCount, checkDistinct, invalid } from '../call/fields.js';
+import type { TopicsBroker } from './topics-broker.js';
 
 /** For each new partition its replicas, the preferred leader first. */
 export type Assignments = readonly (readonly BrokerId[])[];
 
 /** Spreads partitions over the brokers that are `active`; those that are alive lead first. */
 export function placed(
-  broker: Broker,
+  broker: TopicsBroker,
   active: readonly BrokerId[],
   partitions: number,
   replicationFactor: number,
@@ -26,7 +26,7 @@ export function placed(
  *
  * @throws BellwetherError INVALID_REQUEST
  */
-export function checkAssignments({ cluster }: Broker, assignments: Assignments): number {
+export function checkAssignments({ cluster }: TopicsBroker, assignments: Assignments): number {
   checkCount('partitions', assignments, 1, PARTITIONS_MAX);
   const replicationFactor = assignments[0]?.length ?? 0;
   for (const replicas of assignments) {

@@ -1,9 +1,10 @@
 /** Topics as clients see them, from what a broker knows. */
 
-import type { Broker } from '../../broker/broker.js';
 import type { PartitionAssignment, TopicState } from '../../cluster/cluster-types.js';
 import { hostsOf } from '../../cluster/desired.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
+import type { ClientState } from '../admission/client-state.js';
+import type { TopicsBroker } from './topics-broker.js';
 
 /** Described in one turn of the event loop: a topic may have thousands, and others write meanwhile. */
 const PARTITIONS_PER_TURN = 500;
@@ -28,15 +29,17 @@ export interface PartitionDescription {
 
 /** Describes topics, one after the other. */
 export class TopicDescriber {
-  readonly #broker: Broker;
+  readonly #broker: TopicsBroker;
+  readonly #clientState: ClientState;
   readonly #signal: AbortSignal | undefined;
   /** Partitions that may still be described in this turn. */
   #left = PARTITIONS_PER_TURN;
   #hadTurn = false;
 
   /** @param signal Ends a long description that nobody waits for any more. */
-  constructor(broker: Broker, signal?: AbortSignal) {
+  constructor(broker: TopicsBroker, clientState: ClientState, signal?: AbortSignal) {
     this.#broker = broker;
+    this.#clientState = clientState;
     this.#signal = signal;
   }
 
@@ -53,7 +56,7 @@ export class TopicDescriber {
   }
 
   async #nextTurn(): Promise<void> {
-    await this.#broker.streams.longAnswers.turn(this.#hadTurn);
+    await this.#clientState.streams.longAnswers.turn(this.#hadTurn);
     if (this.#signal?.aborted === true) {
       throw new BellwetherError('REQUEST_TIMEOUT', 'the caller gave up while large topics were described');
     }

@@ -1,12 +1,12 @@
 /** What a broker knows of the topics that are named, or of all: for each its description, or why there is none. */
 
-import type { Broker } from '../../broker/broker.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Access } from '../call/access.js';
 import { checkTopicName } from '../call/fields.js';
 import type { Call } from '../call/operation.js';
 import { TopicDescriber, type TopicDescription } from './topic-description.js';
 import { knownTopic, leadersElected, sortedTopics } from './topics.js';
+import type { TopicsBroker } from './topics-broker.js';
 
 /** By its name or, where that is empty, by its identity. */
 export interface TopicWanted {
@@ -23,9 +23,9 @@ export interface LookUpTopicsRequest {
 
 /** In the order of the request. The term of a partition without a leader is the last one that is known. */
 export async function lookUpTopics(
-  broker: Broker,
+  broker: TopicsBroker,
   { topics, leaderWaitMs = 0 }: LookUpTopicsRequest,
-  { access, signal }: Call,
+  { clientState, access, signal }: Call,
 ): Promise<(TopicDescription | BellwetherError)[]> {
   const wanted = topics ?? sortedTopics(broker, access);
   const deadlineMs = broker.clock.monotonicMs() + leaderWaitMs;
@@ -35,7 +35,7 @@ export async function lookUpTopics(
     const known = broker.cluster.state.topics.get(topic);
     if (known !== undefined) await leadersElected(broker, known, deadlineMs - broker.clock.monotonicMs());
   }
-  const describer = new TopicDescriber(broker, signal);
+  const describer = new TopicDescriber(broker, clientState, signal);
   const found: (TopicDescription | BellwetherError)[] = [];
   for (const each of wanted) {
     try {
@@ -55,7 +55,7 @@ export async function lookUpTopics(
  *
  * @throws BellwetherError UNKNOWN_TOPIC_ID; NO_LEADER while this broker cannot know
  */
-export function nameOf(broker: Broker, { topic, topicId = '' }: TopicWanted, access: Access): string {
+export function nameOf(broker: TopicsBroker, { topic, topicId = '' }: TopicWanted, access: Access): string {
   if (topic !== '' || topicId === '') return topic;
   const name = broker.cluster.state.topicById(topicId);
   if (name !== undefined && access.may('describe', name)) return name;
@@ -65,7 +65,11 @@ export function nameOf(broker: Broker, { topic, topicId = '' }: TopicWanted, acc
   });
 }
 
-async function described(broker: Broker, name: string, describer: TopicDescriber): Promise<TopicDescription> {
+async function described(
+  broker: TopicsBroker,
+  name: string,
+  describer: TopicDescriber,
+): Promise<TopicDescription> {
   checkTopicName(name);
   const topic = knownTopic(broker, name);
   const description = await describer.describe(topic);

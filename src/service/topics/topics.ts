@@ -1,6 +1,5 @@
 /** Creates, describes and deletes topics, and changes their settings, through the controller wherever it is. */
 
-import type { Broker } from '../../broker/broker.js';
 import { checkFeatureLevel, unknownTopic } from '../../broker/base/errors.js';
 import { LIMITS } from '../../broker/base/limits.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -20,6 +19,7 @@ import { type Assignments, checkAssignments, placed } from './new-replicas.js';
 import type { Call } from '../call/operation.js';
 import { checkedNames, checkedSettings, describeSettings, type Setting, type Settings } from './settings.js';
 import { TopicDescriber, type TopicDescription } from './topic-description.js';
+import type { TopicsBroker } from './topics-broker.js';
 
 const PAGE_SIZE_DEFAULT = 1_000;
 const PAGE_SIZE_MAX = 10_000;
@@ -47,9 +47,9 @@ export interface CreateTopicRequest extends TopicRequest {
  * `submitCommand`.
  */
 export async function createTopic(
-  broker: Broker,
+  broker: TopicsBroker,
   request: CreateTopicRequest,
-  { timeoutMs }: Call,
+  { clientState, timeoutMs }: Call,
 ): Promise<TopicDescription> {
   const { topic, awaitsLeaders = false } = request;
   checkTopicName(topic);
@@ -68,11 +68,11 @@ export async function createTopic(
   const created = knownTopic(broker, topic);
   // Half of what is left: the topic is there, and a deadline must not make that unknown.
   if (awaitsLeaders) await leadersElected(broker, created, Math.min(LIMITS.leaderWaitMsMax, leftMs() / 2));
-  return new TopicDescriber(broker).describe(created);
+  return new TopicDescriber(broker, clientState).describe(created);
 }
 
 async function assignmentsOf(
-  broker: Broker,
+  broker: TopicsBroker,
   { topic, partitions, replicationFactor: asked, assignments: chosen }: CreateTopicRequest,
   timeoutMs: number,
 ): Promise<{ readonly replicationFactor: number; readonly assignments: Assignments }> {
@@ -85,12 +85,12 @@ async function assignmentsOf(
   return { replicationFactor, assignments: placed(broker, active, count, replicationFactor) };
 }
 
-export function defaultPartitions({ options }: Broker): number {
+export function defaultPartitions({ options }: TopicsBroker): number {
   return options.defaultPartitions ?? 1;
 }
 
 /** @throws BellwetherError TOPIC_ALREADY_EXISTS */
-function plannedTopic(broker: Broker, topic: string, assignments: Assignments): TopicDescription {
+function plannedTopic(broker: TopicsBroker, topic: string, assignments: Assignments): TopicDescription {
   if (broker.cluster.state.topics.has(topic)) {
     throw new BellwetherError('TOPIC_ALREADY_EXISTS', `topic ${topic} exists`, { metadata: { topic } });
   }
@@ -105,7 +105,7 @@ function plannedTopic(broker: Broker, topic: string, assignments: Assignments): 
 
 /** Resolves when this broker knows who leads each partition of a topic, or after `timeoutMs`. */
 export async function leadersElected(
-  { table, clock }: Pick<Broker, 'table' | 'clock'>,
+  { table, clock }: Pick<TopicsBroker, 'table' | 'clock'>,
   { partitions }: Pick<TopicState, 'partitions'>,
   timeoutMs: number,
 ): Promise<void> {
@@ -133,7 +133,7 @@ export interface AddPartitionsRequest extends TopicRequest {
  * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, FEATURE_LEVEL_TOO_LOW, REASSIGNMENT_REFUSED, or as `submitCommand`
  */
 export async function addPartitions(
-  broker: Broker,
+  broker: TopicsBroker,
   { topic, partitions, assignments: chosen, isDryRun = false }: AddPartitionsRequest,
   { timeoutMs }: Call,
 ): Promise<void> {
@@ -158,7 +158,7 @@ export async function addPartitions(
 
 /** @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, or as `submitCommand` */
 export async function deleteTopic(
-  broker: Broker,
+  broker: TopicsBroker,
   { topic }: TopicRequest,
   { timeoutMs }: Call,
 ): Promise<void> {
@@ -176,7 +176,7 @@ export interface AlterTopicConfigRequest extends TopicRequest {
 
 /** Changes settings of a topic, and returns all of them as this broker knows them then. */
 export async function alterTopicConfig(
-  broker: Broker,
+  broker: TopicsBroker,
   request: AlterTopicConfigRequest,
   { timeoutMs }: Call,
 ): Promise<Setting[]> {
@@ -196,14 +196,14 @@ export async function alterTopicConfig(
 
 /** @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION; NO_LEADER while this broker cannot know */
 export async function describeTopic(
-  broker: Broker,
+  broker: TopicsBroker,
   { topic }: TopicRequest,
-  { signal }: Call,
+  { clientState, signal }: Call,
 ): Promise<{ readonly topic: TopicDescription; readonly config: Setting[] }> {
   checkTopicName(topic);
   const known = knownTopic(broker, topic);
   return {
-    topic: await new TopicDescriber(broker, signal).describe(known),
+    topic: await new TopicDescriber(broker, clientState, signal).describe(known),
     config: describeSettings(known.config),
   };
 }
@@ -226,7 +226,7 @@ export interface TopicPage {
 
 /** Topics by name. @throws BellwetherError NO_LEADER while this broker knows of no cluster */
 export function listTopics(
-  broker: Broker,
+  broker: TopicsBroker,
   { pageSize = PAGE_SIZE_DEFAULT, pageToken }: ListTopicsRequest,
   { access }: Call,
 ): TopicPage {
@@ -244,7 +244,7 @@ export function listTopics(
 }
 
 /** All topics that the caller may see, ordered by name. @throws BellwetherError NO_LEADER while this broker knows of no cluster */
-export function sortedTopics(broker: Broker, access: Access): TopicState[] {
+export function sortedTopics(broker: TopicsBroker, access: Access): TopicState[] {
   const { clusterId, topics } = broker.cluster.state;
   if (clusterId === '') throw broker.clusterElsewhere();
   const seen = [...topics.values()].filter(({ topic }) => access.may('describe', topic));
@@ -252,7 +252,7 @@ export function sortedTopics(broker: Broker, access: Access): TopicState[] {
 }
 
 /** @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION; NO_LEADER while this broker cannot know */
-export function knownTopic(broker: Broker, topic: string): TopicState {
+export function knownTopic(broker: TopicsBroker, topic: string): TopicState {
   const state = broker.cluster.state.topics.get(topic);
   if (state !== undefined) return state;
   broker.checkInformed();
@@ -260,12 +260,12 @@ export function knownTopic(broker: Broker, topic: string): TopicState {
 }
 
 /** What is in force for a topic, as this broker knows; the defaults for one that it does not know. */
-export function configOf(broker: Broker, topic: string): TopicConfig {
+export function configOf(broker: TopicsBroker, topic: string): TopicConfig {
   return configInForce(broker.cluster.state.topics.get(topic)?.config ?? {});
 }
 
 /** @throws BellwetherError FEATURE_LEVEL_TOO_LOW for an entry that an older release would not know */
-function checkLevelOf({ cluster }: Broker, set: TopicOverrides): void {
+function checkLevelOf({ cluster }: TopicsBroker, set: TopicOverrides): void {
   checkFeatureLevel(cluster.state.featureLevel, featureLevelOf(set), 'to set that');
 }
 

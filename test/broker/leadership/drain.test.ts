@@ -4,8 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { MiniCluster } from '../mini-cluster.js';
 import { rejection, Watched } from '../outcomes.js';
 import { BLOCK_MS_MAX } from '../../../src/base/limits.js';
-import { DRAIN_MS_MAX } from '../../../src/server/start-broker.js';
-import { LINGER_MS, SUCCESSOR_WAIT_MS } from '../../../src/broker/leadership/drain.js';
+import { DRAIN_MS_MAX, LINGER_MS, SUCCESSOR_WAIT_MS } from '../../../src/broker/leadership/drain.js';
 
 let cluster: MiniCluster;
 

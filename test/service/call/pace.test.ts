@@ -1,9 +1,10 @@
 /** Users with a quota are slowed down, and not refused. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Caller } from '../../../src/service/call/operation.js';
-import { createService, type Service } from '../../../src/service/service.js';
+import type { Service } from '../../../src/service/service.js';
 import { encodeRecordBatch } from '../../../src/records/batch-encode.js';
 import { MiniCluster } from '../../broker/mini-cluster.js';
+import { serviceOf } from '../tester.js';
 
 const BYTES_PER_SECOND = 200_000;
 const ALICE: Caller = { address: 'test', user: 'alice' };
@@ -18,7 +19,7 @@ beforeEach(async () => {
   cluster = await MiniCluster.start(['n1']);
   const { broker } = cluster.at('n1');
   Object.assign(broker.options, { admins: ['root'] });
-  service = createService(broker);
+  service = serviceOf(broker);
   await cluster.until(() => broker.cluster.state.featureLevel > 1);
   const add = [{ right: 'manage', name: 't' }] as const;
   await cluster.answer(service.createTopic(ROOT, { ...T, awaitsLeaders: true }, CALL));

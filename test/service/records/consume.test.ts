@@ -6,7 +6,7 @@ import { isStopping } from '../../../src/broker/base/errors.js';
 import { readBatchHeader } from '../../../src/records/batch-header.js';
 import { MiniCluster } from '../../broker/mini-cluster.js';
 import { rejection, Watched } from '../../broker/outcomes.js';
-import { ask } from '../tester.js';
+import { ask, clientStateOf } from '../tester.js';
 
 let cluster: MiniCluster;
 
@@ -109,7 +109,7 @@ describe('consume', () => {
     const leader = await withRecords(1);
     const client = new Client();
     const stream = streamFrom(leader, client);
-    const { streams } = cluster.at(leader).broker;
+    const { streams } = clientStateOf(cluster.at(leader).broker);
     await cluster.run(10);
     expect(streams.consume.count).toBe(1);
     client.leave();
@@ -134,7 +134,7 @@ describe('consume', () => {
 
   it('ends with its broker, and lets none begin after that', async () => {
     const leader = await withRecords(1);
-    const { streams } = cluster.at(leader).broker;
+    const { streams } = clientStateOf(cluster.at(leader).broker);
     const stream = streamFrom(leader, new Client());
     await cluster.run(10);
     streams.stop(isStopping(leader));

@@ -8,7 +8,8 @@ import type { Acks } from '../../../src/broker/partition/partition-host.js';
 import { BellwetherError } from '../../../src/errors/bellwether-error.js';
 import { encodeRecordBatch } from '../../../src/records/batch-encode.js';
 import { MiniCluster } from '../../broker/mini-cluster.js';
-import { UNANSWERED_BYTES_MAX } from '../../../src/broker/admission/client-streams.js';
+import { UNANSWERED_BYTES_MAX } from '../../../src/service/admission/client-streams.js';
+import { clientStateOf } from '../tester.js';
 
 let cluster: MiniCluster;
 
@@ -22,7 +23,8 @@ class Client {
   #next = 0;
 
   constructor(id: string) {
-    this.lanes = new ProduceLanes(cluster.at(id).broker, (answered, outcome) => {
+    const { broker } = cluster.at(id);
+    this.lanes = new ProduceLanes(broker, clientStateOf(broker), (answered, outcome) => {
       this.answers.push({ id: answered, outcome });
     });
   }
@@ -136,7 +138,7 @@ describe('ProduceLanes', () => {
 
   it('is refused what is more than the whole broker may hold, and counts it no longer than it waits', async () => {
     const { leader, client } = await led();
-    const { streams } = cluster.at(leader).broker;
+    const { streams } = clientStateOf(cluster.at(leader).broker);
     await streams.whileHeld(UNANSWERED_BYTES_MAX, async () => {
       client.send();
       expect(await client.answered()).toEqual(['UNANSWERED_BYTES_EXCEEDED']);

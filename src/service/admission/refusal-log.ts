@@ -2,8 +2,8 @@
 
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { BrokerMetrics } from '../../metrics/broker-metrics.js';
-import type { BrokerParts } from '../base/broker-options.js';
-import type { Clock } from '../base/clock.js';
+import type { BrokerParts } from '../../broker/base/broker-options.js';
+import type { Clock } from '../../broker/base/clock.js';
 
 const PAUSE_MS = 1_000;
 

@@ -4,11 +4,11 @@ import {
   ClientStreams,
   OpenStreams,
   UNANSWERED_BYTES_MAX,
-} from '../../../src/broker/admission/client-streams.js';
+} from '../../../src/service/admission/client-streams.js';
 import { isStopping } from '../../../src/broker/base/errors.js';
 import type { BellwetherError } from '../../../src/errors/bellwether-error.js';
-import { ManualClock } from '../manual-clock.js';
-import { rejection } from '../outcomes.js';
+import { ManualClock } from '../../broker/manual-clock.js';
+import { rejection } from '../../broker/outcomes.js';
 
 class Stream implements ClientStream {
   readonly ends: string[] = [];

@@ -1,7 +1,7 @@
 /** Tells whatever goes on for long that users have changed: its caller may have lost the right to it. */
 
 import type { ClusterChange } from '../../cluster/cluster-types.js';
-import type { ClusterEvents } from '../metadata/cluster-host.js';
+import type { ClusterEvents } from '../../broker/metadata/cluster-host.js';
 
 export class UserChanges implements ClusterEvents {
   readonly #looks = new Set<() => void>();

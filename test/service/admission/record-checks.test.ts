@@ -1,12 +1,12 @@
 /** Compressed batches are looked into in the order in which they came, one of a partition at a time. */
 import { describe, expect, it } from 'vitest';
-import { RecordChecks } from '../../../src/broker/partition/record-checks.js';
+import { RecordChecks } from '../../../src/service/admission/record-checks.js';
 import type { GroupId } from '../../../src/raft/types.js';
 import { encodeRecordBatch } from '../../../src/records/batch-encode.js';
 import { type AcceptedBatch, validateRecordBatch } from '../../../src/records/batch-validate.js';
 import { gzipBatch, recordsAt } from '../../records/compressed-batch.js';
-import { ManualClock } from '../manual-clock.js';
-import { rejection, settled } from '../outcomes.js';
+import { ManualClock } from '../../broker/manual-clock.js';
+import { rejection, settled } from '../../broker/outcomes.js';
 
 const ORDERS = 1 as GroupId;
 const BILLS = 2 as GroupId;

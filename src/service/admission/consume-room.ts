@@ -3,8 +3,8 @@
  * waits until others have read, or are gone. Streams that nobody reads are ended by src/rpc/unread.ts.
  */
 
-import type { Clock } from '../base/clock.js';
-import { LIMITS } from '../base/limits.js';
+import type { Clock } from '../../broker/base/clock.js';
+import { LIMITS } from '../../broker/base/limits.js';
 import { BATCH_BYTES_MAX } from '../../base/limits.js';
 
 /** Consume streams that read from the log at a time: the others have their turn a moment later. */

@@ -4,7 +4,7 @@
  * records.
  */
 
-import type { Clock } from '../base/clock.js';
+import type { Clock } from '../../broker/base/clock.js';
 
 /** Bytes of records that all fetches of a broker hold, and the part of what is free that one of them may take. */
 export const FETCH_ROOM_BYTES = 134_217_728;

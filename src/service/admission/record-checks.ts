@@ -10,8 +10,8 @@ import {
   type RecordBatchRefusal,
   validateRecords,
 } from '../../records/batch-validate.js';
-import type { Decompress } from '../base/broker-options.js';
-import type { Clock } from '../base/clock.js';
+import type { Decompress } from '../../broker/base/broker-options.js';
+import type { Clock } from '../../broker/base/clock.js';
 
 export class RecordChecks {
   readonly #clock: Clock;

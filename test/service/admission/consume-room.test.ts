@@ -1,9 +1,9 @@
 /** A thousand consume streams, of which nobody reads any, hold no more than one broker may hold for them. */
 import { expect, it } from 'vitest';
 
-import { CONSUME_READS_MAX, ConsumeRoom, type Holder } from '../../../src/broker/admission/consume-room.js';
+import { CONSUME_READS_MAX, ConsumeRoom, type Holder } from '../../../src/service/admission/consume-room.js';
 import { LIMITS } from '../../../src/broker/base/limits.js';
-import { ManualClock } from '../manual-clock.js';
+import { ManualClock } from '../../broker/manual-clock.js';
 import { BATCH_BYTES_MAX } from '../../../src/base/limits.js';
 
 const FIT = LIMITS.consumeBytesMax / BATCH_BYTES_MAX;

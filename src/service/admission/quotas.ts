@@ -1,7 +1,7 @@
 /** How much each user writes and reads at this broker: whoever is beyond its quota waits until that is made up for. */
 
 import { USERS_MAX } from '../../base/limits.js';
-import type { Clock } from '../base/clock.js';
+import type { Clock } from '../../broker/base/clock.js';
 
 export type Direction = 'write' | 'read';
 

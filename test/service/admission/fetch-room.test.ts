@@ -4,9 +4,9 @@ import {
   FETCH_ROOM_BYTES,
   FetchRoom,
   SMALL_FETCH_BYTES,
-} from '../../../src/broker/admission/fetch-room.js';
-import { ManualClock } from '../manual-clock.js';
-import { settled, Watched } from '../outcomes.js';
+} from '../../../src/service/admission/fetch-room.js';
+import { ManualClock } from '../../broker/manual-clock.js';
+import { settled, Watched } from '../../broker/outcomes.js';
 
 const LARGE_BYTES = 1_000_000;
 const WAIT_MS = 2 * FETCH_LEASE_MS_MAX;

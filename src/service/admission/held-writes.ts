@@ -5,8 +5,8 @@
  */
 
 import type { BrokerId, GroupId } from '../../raft/types.js';
-import type { RaftGroup } from '../multiraft/raft-group.js';
-import type { LeaderTable } from '../base/leader-table.js';
+import type { RaftGroup } from '../../broker/multiraft/raft-group.js';
+import type { LeaderTable } from '../../broker/base/leader-table.js';
 
 /** Longest time for which a write waits for the leadership to arrive somewhere; see held-writes.ts. */
 const HELD_MS_MAX = 300;

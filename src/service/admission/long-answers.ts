@@ -3,7 +3,7 @@
  * a large topic would all be in memory at once, and each turn would take a piece of every one.
  */
 
-import type { Clock } from '../base/clock.js';
+import type { Clock } from '../../broker/base/clock.js';
 
 export class LongAnswers {
   readonly #clock: Clock;

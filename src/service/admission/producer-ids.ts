@@ -7,7 +7,7 @@
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { invariant } from '../../base/invariant.js';
-import { appendCommand, type Submitter } from './submit.js';
+import { appendCommand, type Submitter } from '../../broker/metadata/submit.js';
 
 /** Producer ids that a broker takes from the controller at a time. */
 const PRODUCER_ID_BLOCK = 1_000;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { systemClock } from '../../../src/broker/base/clock.js';
-import { LongAnswers } from '../../../src/broker/admission/long-answers.js';
+import { LongAnswers } from '../../../src/service/admission/long-answers.js';
 
 it('answers that are asked for together are made one after the other', async () => {
   const answers = new LongAnswers(systemClock);

@@ -1,7 +1,7 @@
 /** The long streams of clients that one broker serves, bounded in number, and what ends them with it. */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import type { Clock } from '../base/clock.js';
+import type { Clock } from '../../broker/base/clock.js';
 import { ConsumeRoom } from './consume-room.js';
 import { FetchRoom } from './fetch-room.js';
 import { LongAnswers } from './long-answers.js';

@@ -1,0 +1,6 @@
+/** The broker members that `service/auth` may use. */
+
+import type { Submitter } from '../../broker/metadata/submit.js';
+import type { CallBroker } from '../call/call-broker.js';
+
+export type AuthBroker = CallBroker & Submitter;

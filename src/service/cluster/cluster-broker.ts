@@ -1,0 +1,7 @@
+/** The broker members that `service/cluster` may use. */
+
+import type { Broker } from '../../broker/broker.js';
+import type { TopicsBroker } from '../topics/topics-broker.js';
+
+export type ClusterBroker = TopicsBroker &
+  Pick<Broker, 'balancer' | 'disk' | 'failover' | 'features' | 'group' | 'leadership' | 'readiness'>;

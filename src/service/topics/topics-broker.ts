@@ -1,0 +1,7 @@
+/** The broker members that `service/topics` may use. */
+
+import type { Broker } from '../../broker/broker.js';
+import type { Submitter } from '../../broker/metadata/submit.js';
+import type { CallBroker } from '../call/call-broker.js';
+
+export type TopicsBroker = CallBroker & Submitter & Pick<Broker, 'checkInformed' | 'isAlive' | 'liveness'>;
