@@ -1,4 +1,7 @@
-/** What clients are told when a group refuses: the core's verdicts as errors. */
+/**
+ * Factories for the errors that a broker returns to clients, including those for requests that a Raft group
+ * rejects.
+ */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { ProducerHeader, SequenceVerdict } from '../../log/producer-state.js';
@@ -8,7 +11,7 @@ import type { BrokerId } from '../../raft/types.js';
 import { unreachable } from '../../base/invariant.js';
 import type { KnownLeader } from './leader-table.js';
 
-/** Names a partition in messages and metadata. */
+/** The topic and partition that an error message and its metadata refer to. */
 export interface Subject {
   readonly topic: string;
   readonly partition: number;
@@ -23,32 +26,38 @@ function metadataOf({ topic, partition }: Subject): Record<string, string> {
 }
 
 export function unknownPartition(subject: Subject): BellwetherError {
-  return new BellwetherError('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${nameOf(subject)}`, {
+  return new BellwetherError('UNKNOWN_TOPIC_OR_PARTITION', `partition ${nameOf(subject)} does not exist`, {
     metadata: metadataOf(subject),
   });
 }
 
 export function unknownTopic(topic: string): BellwetherError {
-  return new BellwetherError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${topic}`, {
+  return new BellwetherError('UNKNOWN_TOPIC_OR_PARTITION', `topic ${topic} does not exist`, {
     metadata: { topic },
   });
 }
 
-/** `asked` is the identity in the request, `own` that of the topic which has the name now. */
+/**
+ * Creates the error for a stale topic ID. `requestedId` is the ID in the request, and `currentId` is the ID of the
+ * topic that now has the name.
+ */
 export function unknownTopicId(subject: Subject, asked: string, own: string): BellwetherError {
-  const message = `the topic ${subject.topic} was deleted and created again: the request means the one before`;
+  const message = `stale topic ID: topic ${subject.topic} was deleted and recreated`;
   return new BellwetherError('UNKNOWN_TOPIC_ID', message, {
     metadata: { ...metadataOf(subject), topic_id: asked, current_topic_id: own },
   });
 }
 
 export function noLeader(subject: Subject): BellwetherError {
-  return new BellwetherError('NO_LEADER', `no leader is known for ${nameOf(subject)}`, {
+  return new BellwetherError('NO_LEADER', `no leader is available for ${nameOf(subject)}`, {
     metadata: metadataOf(subject),
   });
 }
 
-/** The request belongs to `leader`; its address, when known, makes the hint. */
+/**
+ * Creates a NOT_LEADER error that names the current leader. The error includes a leader hint if the leader's
+ * address is known.
+ */
 export function notLeader(
   self: string,
   subject: Subject,
@@ -59,7 +68,7 @@ export function notLeader(
   const at = address === undefined ? '' : ` at ${address}`;
   return new BellwetherError(
     'NOT_LEADER',
-    `broker ${self} does not lead ${nameOf(subject)}; ${leader.leader}${at} does, in term ${term}`,
+    `broker ${self} is not the leader of ${nameOf(subject)}; the leader is ${leader.leader}${at} in term ${term}`,
     {
       metadata: { ...metadataOf(subject), broker: self, leader: leader.leader, term },
       leaderHint: address === undefined ? undefined : { leader: leader.leader, address, term: leader.term },
@@ -67,7 +76,10 @@ export function notLeader(
   );
 }
 
-/** A leader refused a proposal; `elsewhere` makes the error when it leads no more. */
+/**
+ * Converts the reason for a rejected Raft proposal to an error. `notLeaderError` creates the error if this replica
+ * is no longer the leader.
+ */
 export function refusedProposal(
   reason: ProposeRefusal,
   subject: Subject,
@@ -78,7 +90,7 @@ export function refusedProposal(
     case 'notLeader':
       return elsewhere();
     case 'transferring':
-      return new BellwetherError('NO_LEADER', `the leadership of ${nameOf(subject)} is being handed over`, {
+      return new BellwetherError('NO_LEADER', `a leadership transfer is in progress for ${nameOf(subject)}`, {
         metadata,
       });
     case 'notEnoughReplicas':
@@ -94,7 +106,10 @@ export function refusedProposal(
   }
 }
 
-/** A batch of an idempotent producer does not fit to what is in the log; `verdict` says why. */
+/**
+ * Creates the error for an idempotent producer's batch that has an out-of-order sequence number or a fenced
+ * producer epoch.
+ */
 export function refusedSequence(
   verdict: Extract<SequenceVerdict, { readonly kind: 'outOfOrder' | 'fenced' }>,
   { producerId, producerEpoch, baseSequence }: ProducerHeader,
@@ -103,26 +118,29 @@ export function refusedSequence(
   const producer = String(producerId);
   const epoch = String(producerEpoch);
   const sequence = String(baseSequence);
-  const who = `producer ${producer} of epoch ${epoch}`;
+  const who = `producer ${producer} with epoch ${epoch}`;
   const facts = { producer_id: producer, producer_epoch: epoch, base_sequence: sequence };
   const metadata = { ...metadataOf(subject), ...facts };
   if (verdict.kind === 'fenced') {
     const current = String(verdict.epoch);
     return new BellwetherError(
       'FENCED_PRODUCER',
-      `${who} was followed by epoch ${current} in ${nameOf(subject)}`,
+      `${who} was fenced by epoch ${current} in ${nameOf(subject)}`,
       { metadata: { ...metadata, current_epoch: current } },
     );
   }
   const expected = String(verdict.expected);
   return new BellwetherError(
     'OUT_OF_ORDER_SEQUENCE',
-    `sequence ${sequence} of ${who} is not the next one of ${nameOf(subject)}, which is ${expected}`,
+    `out-of-order sequence number ${sequence} from ${who} in ${nameOf(subject)}: expected ${expected}`,
     { metadata: { ...metadata, expected_sequence: expected } },
   );
 }
 
-/** A leader refused a linearizable read; `elsewhere` makes the error when it leads no more. */
+/**
+ * Converts the reason for a rejected linearizable read to an error. `notLeaderError` creates the error if this
+ * replica is no longer the leader.
+ */
 export function refusedRead(
   reason: ReadRefusal,
   subject: Subject,
@@ -134,20 +152,24 @@ export function refusedRead(
     case 'notEnoughReplicas':
       return notEnoughReplicas(subject);
     case 'tooManyReads':
-      return new BellwetherError('TOO_MANY_READS', `too many reads of ${nameOf(subject)} wait for a quorum`, {
-        metadata: metadataOf(subject),
-      });
+      return new BellwetherError(
+        'TOO_MANY_READS',
+        `too many reads of ${nameOf(subject)} are waiting for a quorum`,
+        {
+          metadata: metadataOf(subject),
+        },
+      );
     default:
       return unreachable(reason);
   }
 }
 
-/** A leader that still leads had no answer of a quorum in time. */
+/** Creates the error for a linearizable read that timed out before a quorum confirmed the leader. */
 export function readTimedOut(subject: Subject, timeoutMs: number): BellwetherError {
   const timeout = String(Math.round(timeoutMs));
   return new BellwetherError(
     'REQUEST_TIMEOUT',
-    `no quorum of ${nameOf(subject)} confirmed its leader within ${timeout} ms`,
+    `the leader of ${nameOf(subject)} was not confirmed by a quorum within ${timeout} ms`,
     { metadata: { ...metadataOf(subject), timeout_ms: timeout } },
   );
 }
@@ -155,12 +177,12 @@ export function readTimedOut(subject: Subject, timeoutMs: number): BellwetherErr
 function notEnoughReplicas(subject: Subject): BellwetherError {
   return new BellwetherError(
     'NOT_ENOUGH_REPLICAS',
-    `the leader of ${nameOf(subject)} does not hear from a quorum of its replicas`,
+    `the leader of ${nameOf(subject)} cannot reach a quorum of replicas`,
     { metadata: metadataOf(subject) },
   );
 }
 
-/** Nothing can be read at `offset`: it is not in [log start, `end`]. */
+/** Creates the error for an offset that is below the log start offset or above `end`. */
 export function offsetOutOfRange(
   subject: Subject,
   log: { readonly logStartOffset: number; readonly logEndOffset: number; readonly highWatermark: number },
@@ -170,7 +192,7 @@ export function offsetOutOfRange(
   const { logStartOffset, logEndOffset, highWatermark } = log;
   return new BellwetherError(
     'OFFSET_OUT_OF_RANGE',
-    `offset ${String(offset)} of ${nameOf(subject)} is not in [${String(logStartOffset)}, ${String(end)}]`,
+    `offset ${String(offset)} is out of range [${String(logStartOffset)}, ${String(end)}] for ${nameOf(subject)}`,
     {
       metadata: {
         ...metadataOf(subject),
@@ -183,11 +205,11 @@ export function offsetOutOfRange(
   );
 }
 
-/** Fewer replicas are in sync than the topic asks for. */
+/** Creates the error for a partition that has fewer in-sync replicas than its topic's `min_insync_replicas`. */
 export function notEnoughInSync(subject: Subject, inSync: number, needed: number): BellwetherError {
   return new BellwetherError(
     'NOT_ENOUGH_REPLICAS',
-    `${nameOf(subject)} has ${String(inSync)} replicas in sync, and its topic asks for ${String(needed)}`,
+    `${nameOf(subject)} has ${String(inSync)} in-sync replicas, but min_insync_replicas is ${String(needed)}`,
     {
       metadata: {
         ...metadataOf(subject),
@@ -198,22 +220,24 @@ export function notEnoughInSync(subject: Subject, inSync: number, needed: number
   );
 }
 
-/** A broken invariant, or whatever else nobody foresaw, as an error with its stack. */
+/**
+ * Wraps an invariant violation or another unexpected exception in an INTERNAL error that includes its stack trace.
+ */
 export function asDefect(cause: unknown): BellwetherError {
   const text = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
   return new BellwetherError('INTERNAL', text, { cause });
 }
 
 export function isStopping(broker: BrokerId): BellwetherError {
-  return new BellwetherError('SHUTTING_DOWN', `broker ${broker} is stopping`, { metadata: { broker } });
+  return new BellwetherError('SHUTTING_DOWN', `broker ${broker} is shutting down`, { metadata: { broker } });
 }
 
-/** The error that a failed broker returns for every request. */
+/** Creates the error that a failed broker returns for every request. */
 export function hasFailed(broker: BrokerId, { reason }: BellwetherError): BellwetherError {
   const ofDisk = reason === 'STORAGE_FAILED' || reason === 'STORAGE_CORRUPT';
   return new BellwetherError(
     ofDisk ? 'STORAGE_FAILED' : 'SHUTTING_DOWN',
-    `broker ${broker} has failed (${reason}) and awaits a restart`,
+    `broker ${broker} has failed (${reason}) and must be restarted`,
     { metadata: { broker, cause: reason } },
   );
 }
@@ -221,17 +245,22 @@ export function hasFailed(broker: BrokerId, { reason }: BellwetherError): Bellwe
 export function tooManyConsumerGroups(subject: Subject): BellwetherError {
   return new BellwetherError(
     'TOO_MANY_CONSUMER_GROUPS',
-    `${nameOf(subject)} keeps the offsets of as many consumer groups as it may`,
+    `${nameOf(subject)} already stores offsets for the maximum number of consumer groups`,
     { metadata: { topic: subject.topic, partition: String(subject.partition) } },
   );
 }
 
-/** @throws BellwetherError FEATURE_LEVEL_TOO_LOW */
+/**
+ * Checks that the active feature level is at least `needed`. `purpose` names the operation, for example "to add
+ * partitions".
+ *
+ * @throws BellwetherError FEATURE_LEVEL_TOO_LOW
+ */
 export function checkFeatureLevel(inForce: number, needed: number, what: string): void {
   if (inForce >= needed) return;
   throw new BellwetherError(
     'FEATURE_LEVEL_TOO_LOW',
-    `${what} needs feature level ${String(needed)}, and the cluster is at level ${String(inForce)}`,
+    `feature level ${String(needed)} is required ${what}, but the cluster is at level ${String(inForce)}`,
     { metadata: { feature_level: String(inForce), needed: String(needed) } },
   );
 }
