@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import {
   attemptTimeoutMs,
+  type Effect,
   maySendAgain,
   PAUSE_MAX_MS,
   PAUSE_MIN_MS,
@@ -13,18 +14,40 @@ import type { Reason } from '../../../src/errors/bellwether-error.js';
 const REASONS = Object.keys(ERROR_TABLE) as Reason[]; // The keys are the reasons.
 
 describe('maySendAgain', () => {
-  it.each(REASONS)('a write is sent again after %s only when it was not applied', (reason) => {
-    const error = new BellwetherError(reason, 'x');
-    if (maySendAgain(error, 'write')) expect(error.outcome).toBe('NOT_APPLIED');
+  const retried = (effect: Effect): Reason[] =>
+    REASONS.filter((reason) => maySendAgain(new BellwetherError(reason, 'x'), effect));
+  const withRetryClass = (...classes: string[]): Reason[] =>
+    REASONS.filter((reason) => classes.includes(ERROR_TABLE[reason].retry));
+
+  it('retries a write after a leader change, a full buffer or a failed connection attempt', () => {
+    expect(retried('write')).toEqual(
+      expect.arrayContaining(['NOT_LEADER', 'NO_LEADER', 'BROKER_WRITE_BUFFER_FULL', 'CONNECTION_FAILED']),
+    );
   });
 
-  it.each(REASONS)('nothing is sent again after %s when the table says never', (reason) => {
-    const error = new BellwetherError(reason, 'x');
-    if (error.row.retry !== 'never') return;
-    for (const effect of ['read', 'idempotent_write', 'write'] as const) {
-      expect(maySendAgain(error, effect)).toBe(false);
-    }
+  it('never retries a write that may have been applied', () => {
+    expect(new Set(retried('write').map((reason) => ERROR_TABLE[reason].outcome))).toEqual(
+      new Set(['NOT_APPLIED']),
+    );
   });
+
+  it.each(['read', 'idempotent_write'] as const)(
+    'retries a %s after an unknown outcome as well',
+    (effect) => {
+      const unknown = withRetryClass('unknown_outcome').filter((reason) => reason !== 'INTERNAL');
+      expect(unknown).toEqual(expect.arrayContaining(['CONNECTION_LOST', 'COMMIT_TIMEOUT']));
+      expect(retried(effect).sort()).toEqual([...retried('write'), ...unknown].sort());
+    },
+  );
+
+  it.each(['read', 'idempotent_write', 'write'] as const)(
+    'does not retry a %s after a permanent error, or one that the caller must decide on',
+    (effect) => {
+      const permanent = [...withRetryClass('never'), 'FENCED_TERM', 'TRANSFER_ABORTED'];
+      expect(permanent).toContain('PERMISSION_DENIED');
+      expect(retried(effect).filter((reason) => permanent.includes(reason))).toEqual([]);
+    },
+  );
 
   it('a read is sent again after an unknown outcome, but a defect is reported', () => {
     expect(maySendAgain(new BellwetherError('CONNECTION_LOST', 'x'), 'read')).toBe(true);

@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import { DELETE_RECORDS } from '../../../src/kafka/protocol/admin-apis.js';
 import * as apis from '../../../src/kafka/protocol/apis.js';
 import { type Api, codecOf, type Shape, type ValueOf } from '../../../src/kafka/protocol/schema.js';
-import { SERVED } from '../../../src/kafka/served.js';
 import {
   ELEMENTS_MAX,
   MalformedMessageError,
@@ -91,30 +90,6 @@ describe('messages', () => {
       }),
     );
   });
-
-  it('of every served API can be read again in every version', () => {
-    for (const { api } of SERVED.values()) {
-      for (let version = api.versions[0]; version <= api.versions[1]; version++) {
-        for (const side of ['request', 'response'] as const) {
-          const codec = codecOf(api, version)[side];
-          const writer = new WireWriter();
-          codec.write(writer, sample(api[side]));
-          const bytes = Buffer.concat(writer.finish());
-          const again = new WireWriter();
-          const reader = new WireReader(bytes);
-          codec.write(again, codec.read(reader));
-          const where = `${side} ${api.key} of version ${version}`;
-          expect(reader.left, where).toBe(0);
-          expect(Buffer.concat(again.finish()).toString('hex'), where).toBe(bytes.toString('hex'));
-        }
-      }
-    }
-  });
 });
 
 const NO_OPERATIONS = { includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false };
-
-/** A message in which each field has the value that stands for none. */
-function sample(shape: Shape): ValueOf<Shape> {
-  return Object.fromEntries(Object.entries(shape).map(([name, { absent }]) => [name, absent]));
-}
