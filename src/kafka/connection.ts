@@ -1,6 +1,6 @@
 /**
- * One connection of a Kafka client. Answers leave in the order of the requests. Requests are worked on one after the
- * other, as in Kafka, but for writes: those that follow each other are all under way at once.
+ * A connection from a Kafka client. Responses are sent in request order. As in Kafka, requests are processed one at
+ * a time, except that consecutive Produce requests are processed concurrently.
  */
 
 import type { Socket } from 'node:net';
@@ -12,23 +12,26 @@ import { lendChunks } from '../net/socket-reads.js';
 import { METADATA, PRODUCE } from './protocol/apis.js';
 import { ConnectionWrites } from './net/connection-writes.js';
 import { FrameReader } from './net/frame-reader.js';
-import type { ClientConnection } from './handlers/handler.js';
+import type { ClientConnection, RequestContext } from './handlers/handler.js';
 import { framed, messageOf, readBareToken, readRequest, type Request } from './message.js';
 import { MalformedMessageError } from './protocol/wire.js';
 
-/** Requests of one connection without an answer: it is read no further with more. */
+/** Maximum number of in-flight requests per connection. The broker stops reading from the socket at this limit. */
 const UNANSWERED_MAX = 1_000;
 
 const LOOPBACK = /^(::ffff:)?127\.|^::1$/;
 
-/** Behind these writes are begun before the answer is there. Metadata may wait for an election. */
+/**
+ * API keys of the in-flight requests that do not block a subsequent Produce request. Metadata is included because
+ * it can wait for a leader election.
+ */
 const BEFORE_WRITES: ReadonlySet<number> = new Set([PRODUCE.key, METADATA.key]);
 
 export interface ConnectionEvents {
-  /** Bytes of a request that is not complete. */
+  /** Called after each socket read with the number of buffered request bytes that have not been processed yet. */
   onHeld(bytes: number): void;
   onClosed(): void;
-  /** Something went wrong that no client could be to blame for. */
+  /** Called with an internal error, that is, an error that the client did not cause. */
   onDefect(error: unknown): void;
 }
 
@@ -45,14 +48,14 @@ export class Connection {
   readonly #frames = new FrameReader();
   readonly #client: ClientConnection;
   readonly #closed = new AbortController();
-  /** Oldest first. */
+  /** Responses that have not been sent yet, in request order. */
   readonly #answers: Answer[] = [];
-  /** Ends the wait of the request that is worked on. */
+  /** Aborted to end the long poll of the current request early. */
   #hurry = new AbortController();
   #isPausedByWrites = false;
   #isEnding = false;
   #unreadBytes = 0;
-  /** When the client last sent or read something, by performance.now. */
+  /** Time at which the client last sent or read data, from `performance.now()`. */
   activeMs = performance.now();
 
   constructor(socket: Socket, service: Service, events: ConnectionEvents) {
@@ -98,7 +101,7 @@ export class Connection {
       writes.pace();
       this.#next();
     });
-    // Whatever it is, "close" follows.
+    // Socket errors need no handling because a 'close' event always follows.
     socket.on('error', () => undefined);
     socket.once('close', () => {
       this.#closed.abort();
@@ -112,12 +115,15 @@ export class Connection {
     return this.#answers.length === 0 && this.#frames.heldBytes === 0;
   }
 
-  /** True while a request has come in part. */
+  /** Whether a request has been partially received and no response is pending. */
   get isHalfSent(): boolean {
     return this.#answers.length === 0 && this.#frames.heldBytes > 0;
   }
 
-  /** Looks how much the client has read. @returns Bytes of answers that it has not read */
+  /**
+   * Returns the number of response bytes that the client has not read. Updates `lastActiveMs` if that number has
+   * changed since the previous call.
+   */
   unreadBytes(nowMs: number): number {
     const { writableLength } = this.#socket;
     if (writableLength !== this.#unreadBytes) this.activeMs = nowMs;
@@ -125,7 +131,7 @@ export class Connection {
     return writableLength;
   }
 
-  /** Takes no more requests, and closes once everything is answered. */
+  /** Stops accepting requests and closes the connection after all pending responses have been sent. */
   end(): void {
     this.#isEnding = true;
     if (this.#answers.length === 0) this.#socket.end();
@@ -152,7 +158,9 @@ export class Connection {
     if (!isPaused) this.#next();
   }
 
-  /** Takes on what may be, and reads on only while no whole request waits. */
+  /**
+   * Starts as many buffered requests as possible. Pauses the socket while a complete request is waiting to start.
+   */
   #next(): void {
     if (this.#isEnding || this.#socket.destroyed) return;
     try {
@@ -172,7 +180,7 @@ export class Connection {
     this.#socket.resume();
   }
 
-  /** As in Kafka, there is no answer to what is not served. */
+  /** Closes the connection without a response, as Kafka does for a malformed or unsupported request. */
   #refuse(error: unknown): void {
     if (!(error instanceof MalformedMessageError)) this.#events.onDefect(error);
     this.destroy();
@@ -183,7 +191,8 @@ export class Connection {
     const last = this.#answers.at(-1);
     if (last === undefined) return true;
     if (api.key === PRODUCE.key && BEFORE_WRITES.has(last.key)) return this.#answers.length < UNANSWERED_MAX;
-    // Polls that follow each other would hurry each other for ever.
+    // Only a request for a different API interrupts a long poll. Otherwise, pipelined Fetch requests would
+    // interrupt each other indefinitely.
     if (api.key !== last.key) this.#hurry.abort();
     return false;
   }
@@ -196,7 +205,7 @@ export class Connection {
     const { service, caller } = this.#client;
     const connection = this.#client;
     const message = messageOf(request);
-    const context = {
+    const context: RequestContext = {
       connection,
       service,
       caller,
@@ -215,7 +224,7 @@ export class Connection {
         answer.isReady = true;
         this.#send();
       } catch (error) {
-        // The login that the request came by was ended meanwhile.
+        // UNAUTHENTICATED is not an internal error: the connection's credentials were revoked during the request.
         const isOver = error instanceof BellwetherError && error.reason === 'UNAUTHENTICATED';
         if (!isOver) this.#events.onDefect(error);
         this.destroy();

@@ -1,4 +1,7 @@
-/** The listener for Kafka's clients: TCP, with TLS where the broker has it, bounded in what its connections may hold. */
+/**
+ * The TCP listener for Kafka clients. Uses TLS if the broker has it enabled, and limits the memory that connections
+ * can use.
+ */
 
 import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
@@ -8,17 +11,19 @@ import type { Tls } from '../security/tls.js';
 import type { Service } from '../service/service.js';
 import { Connection } from './connection.js';
 
-/** Connections at a time. */
+/** Maximum number of concurrent connections per listener. */
 const CONNECTIONS_MAX = 10_000;
-/** As in Kafka. */
+/** Time after which an idle connection is closed. Matches Kafka's default `connections.max.idle.ms`. */
 const IDLE_MS_MAX = 600_000;
-/** Pause between two looks at all connections. */
+/** Interval between checks for idle and stalled connections. */
 const LOOK_MS = 1_000;
 
 export class KafkaServer {
   readonly #server: Server;
   readonly #connections = new Set<Connection>();
-  /** Bytes of requests that are not complete; the connection that holds some for the longest time first. */
+  /**
+   * Buffered request bytes by connection, ordered by how long each connection has been buffering, longest first.
+   */
   readonly #held = new Map<Connection, number>();
   #heldBytes = 0;
   readonly #early: Socket[] = [];
@@ -36,7 +41,8 @@ export class KafkaServer {
   }
 
   /**
-   * Listens at HOST:PORT; with a "+" behind it, at the next free port where that one is taken. Resolves with the port.
+   * Listens on HOST:PORT and resolves with the port. If the address ends in "+" and the port is in use, listens on
+   * the next free port.
    *
    * @throws BellwetherError ADDRESS_UNAVAILABLE
    */
@@ -44,14 +50,14 @@ export class KafkaServer {
     return listenAt(this.#server, address);
   }
 
-  /** Connections that are open. */
+  /** Number of open connections. */
   get connections(): number {
     return this.#connections.size;
   }
 
   /**
-   * Clients that have come sooner are served from now on. To be called once the broker stands in the metadata: librdkafka gives
-   * up on a cluster without brokers.
+   * Starts serving requests, including those of clients that connected earlier. Call this only after the broker is
+   * registered in the cluster metadata, because librdkafka fails if a Metadata response lists no brokers.
    */
   serve(service: Service): void {
     this.#service = service;
@@ -59,7 +65,7 @@ export class KafkaServer {
     this.#timer = setInterval(() => this.#look(performance.now()), LOOK_MS).unref();
   }
 
-  /** Takes no more connections and requests; what is under way has `graceMs`. */
+  /** Stops accepting connections and requests. In-flight requests have `graceMs` to complete. */
   async close(graceMs: number): Promise<void> {
     clearInterval(this.#timer);
     const closed = new Promise<void>((resolve) => {

@@ -1,4 +1,4 @@
-/** A request as it came, and its answer as it goes: header, then message. */
+/** Decodes Kafka requests and encodes Kafka responses. Each consists of a header and a message body. */
 
 import { API_VERSIONS } from './protocol/apis.js';
 import { invariant } from '../base/invariant.js';
@@ -11,23 +11,23 @@ import { MalformedMessageError, WireReader, WireWriter } from './protocol/wire.j
 
 export interface Request {
   readonly served: Served;
-  /** Version that the client asked for. */
+  /** API version in the request header. */
   readonly asked: number;
-  /** Version in which it is answered. */
+  /** API version used for the response. */
   readonly version: number;
   readonly correlationId: number;
-  /** What the client calls itself; empty for nothing. */
+  /** The `client.id` from the request header, or an empty string if it is null. */
   readonly clientId: string;
   readonly isFlexible: boolean;
   readonly body: WireReader;
-  /** It came without a header, and its answer goes so. */
+  /** Whether the frame is a raw SASL token. Neither the request nor its response has a header. */
   readonly isBare?: true;
 }
 
-/** A message of a login that is nothing but the bytes of its mechanism. */
+/** Wraps a raw SASL token (SaslHandshake v0) in a SaslAuthenticate request. */
 export function readBareToken(frame: Buffer): Request {
   const served = SERVED.get(SASL_AUTHENTICATE.key);
-  invariant(served !== undefined, 'logins are served');
+  invariant(served !== undefined, 'SaslAuthenticate must have a handler');
   const size = Buffer.alloc(4);
   size.writeInt32BE(frame.length);
   const body = new WireReader(Buffer.concat([size, frame]));
@@ -43,17 +43,22 @@ export function readBareToken(frame: Buffer): Request {
   };
 }
 
-/** @throws MalformedMessageError for what is no request, or none that is served */
+/**
+ * Parses the request header of a frame.
+ *
+ * @throws MalformedMessageError if the header is malformed or the API key or version is unsupported
+ */
 export function readRequest(frame: Buffer): Request {
   const reader = new WireReader(frame);
   const key = reader.int16();
   const asked = reader.int16();
   const correlationId = reader.int32();
   const served = SERVED.get(key);
-  if (served === undefined) throw new MalformedMessageError(`API ${String(key)} is not served`);
+  if (served === undefined) throw new MalformedMessageError(`unsupported API key ${String(key)}`);
   const { versions, flexible } = served.api;
   const isServed = asked >= versions[0] && asked <= versions[1];
-  // Whoever asks for versions cannot know them yet: the first one says which there are.
+  // A client cannot know the supported versions before its ApiVersions request. If it uses an unsupported version,
+  // respond in version 0, which lists the supported ones.
   if (!isServed && key === API_VERSIONS.key) {
     return {
       served,
@@ -66,7 +71,7 @@ export function readRequest(frame: Buffer): Request {
     };
   }
   if (!isServed)
-    throw new MalformedMessageError(`API ${String(key)} is not served in version ${String(asked)}`);
+    throw new MalformedMessageError(`unsupported version ${String(asked)} of API key ${String(key)}`);
   const isFlexible = asked >= flexible;
   const clientId = reader.take(Math.max(0, reader.int16())).toString();
   if (isFlexible) skipTags(reader);
@@ -82,19 +87,24 @@ function skipTags(reader: WireReader): void {
   }
 }
 
-/** @throws MalformedMessageError */
+/**
+ * Decodes the body of a request.
+ *
+ * @throws MalformedMessageError if the body is malformed
+ */
 export function messageOf({ served, version, asked, body }: Request): ValueOf<Shape> {
   return version === asked ? codecOf(served.api, version).request.read(body) : {};
 }
 
-/** The frame of an answer, in pieces. */
+/** Encodes a response frame as a list of buffers. */
 export function framed(request: Request, response: ValueOf<Shape>): readonly Uint8Array[] {
   const { served, version, correlationId, isFlexible } = request;
   if (request.isBare === true) return framedToken(response as ValueOf<typeof SASL_AUTHENTICATE.response>);
   const writer = new WireWriter();
   const size = writer.reserveInt32();
   writer.int32(correlationId);
-  // An answer to ApiVersions must be legible to those who do not know what is flexible here.
+  // The ApiVersions response header never has tagged fields, because the client must parse it before it knows which
+  // versions are flexible.
   if (isFlexible && served.api.key !== API_VERSIONS.key) writer.uvarint(0);
   codecOf(served.api, version).response.write(writer, response);
   const pieces = writer.finish();
@@ -102,7 +112,9 @@ export function framed(request: Request, response: ValueOf<Shape>): readonly Uin
   return pieces;
 }
 
-/** A login that failed has no answer then: the connection ends. */
+/**
+ * Encodes a raw SASL token. A failed authentication has no response in this mode; the connection is closed instead.
+ */
 function framedToken({
   errorCode,
   authBytes,

@@ -1,4 +1,4 @@
-/** Every API that is served, by its key; what stands here is what clients are told. */
+/** The handlers of all supported Kafka APIs, by API key. The ApiVersions response is generated from this list. */
 
 import { apiVersions } from './handlers/api-versions.js';
 import { describeAcls, describeCluster, describeLogDirs } from './handlers/cluster.js';

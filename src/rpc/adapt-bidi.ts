@@ -1,4 +1,4 @@
-/** Turns a handler of a bidirectional stream into a grpc-js handler, with a bounded send buffer. */
+/** Adapts a bidirectional stream handler to a grpc-js handler with a bounded send buffer. */
 import type { handleBidiStreamingCall, ServerDuplexStream } from '@grpc/grpc-js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { invariant } from '../base/invariant.js';
@@ -7,51 +7,56 @@ import { checkRequest } from './bounded-request.js';
 import { callerOf, checkListener, type GrpcCaller } from './caller.js';
 
 /**
- * The server's end of a bidirectional stream.
+ * The server side of a bidirectional stream.
  *
- * The client ends it by a half-close, after which replies may still be sent until `close()`; either
- * end may break it off with an error.
+ * The client finishes with a half-close, after which the server can still send responses until it calls `close()`.
+ * Either side can abort the stream with an error.
  */
 export interface BidiStream<Req, Res> {
   readonly caller: GrpcCaller;
   /**
-   * Sets the one listener for messages. Before it is set neither a message nor a half-close arrives:
-   * flow control holds the client back.
+   * Sets the single message listener. Until it is set, neither messages nor a half-close are delivered, and flow
+   * control blocks the client.
    */
   onMessage(listener: (message: Req) => void): void;
   /**
-   * Sets the one listener for the end of the stream; it is called exactly once, also when the stream
-   * has ended already. Undefined: the client half-closed, or this side closed without an error.
-   * CONNECTION_LOST: the client cancelled or is gone, and nothing can be sent any more.
+   * Sets the single listener for the end of the stream. The listener is called exactly once, even if the stream has
+   * already ended. The error is undefined if the client half-closed or the server closed without an error. It is
+   * CONNECTION_LOST if the client cancelled or disconnected, in which case nothing more can be sent.
    */
   onClosed(listener: (error: BellwetherError | undefined) => void): void;
   /**
-   * Queues a message of `sizeBytes` bytes. False: the stream is closed, perhaps by this very call,
-   * because more than `sendBufferBytesMax` bytes would wait for a client that reads too slowly.
+   * Queues a message of `sizeBytes` bytes. Returns false if the stream is closed. This call itself closes the
+   * stream if the client reads so slowly that the send buffer would exceed `sendBufferBytesMax`.
    */
   send(message: Res, sizeBytes: number): boolean;
-  /** Bytes that wait to be handed to the connection. */
+  /** Returns the number of queued bytes that have not been written to the connection. */
   bufferedBytes(): number;
-  /** Sets the one listener for messages that were handed to the connection: there is room again. */
+  /**
+   * Sets the single listener that is called when a message has been written to the connection, freeing buffer
+   * space.
+   */
   onSent(listener: () => void): void;
-  /** Stops the delivery of messages until `resume()`: back-pressure on the client. */
+  /** Stops delivering messages until `resume()` is called, which applies backpressure to the client. */
   pause(): void;
   resume(): void;
-  /** Ends the stream after what is queued, with OK or the error. Does nothing the second time. */
+  /**
+   * Closes the stream with status OK or the given error, after the queued messages. Subsequent calls have no
+   * effect.
+   */
   close(error?: BellwetherError): void;
 }
 
-/** Bounds and reports of an adapted stream. */
 export interface BidiOptions extends AdapterOptions {
-  /** Largest number of bytes that may wait in the send queue of one stream. */
+  /** Maximum number of bytes in the send buffer of one stream. */
   readonly sendBufferBytesMax: number;
 }
 
 /**
- * Adapts one method with streams in both directions.
+ * Adapts a bidirectional streaming method.
  *
- * What the handler or its listeners throw closes the stream: a `BellwetherError` as it is, anything
- * else as INTERNAL after `onDefect`.
+ * An exception from the handler or its listeners closes the stream. A `BellwetherError` is sent to the client
+ * unchanged. Any other error is passed to `onInternalError` and sent as INTERNAL.
  */
 export function adaptBidi<Req, Res>(
   handler: (stream: BidiStream<Req, Res>) => void | Promise<void>,
@@ -73,10 +78,10 @@ class ServerStream<Req, Res> implements BidiStream<Req, Res> {
   readonly caller: GrpcCaller;
   readonly #call: ServerDuplexStream<Req, Res>;
   readonly #options: BidiOptions;
-  /** Nothing can be sent: this side closed, or the call is cancelled. */
+  /** Whether sending is no longer possible, because the server closed the stream or the call was cancelled. */
   #closed = false;
   #bufferedBytes = 0;
-  /** How the stream ended, once it has. */
+  /** The result of the stream, or undefined until it ends. */
   #ending: { readonly error: BellwetherError | undefined } | undefined;
   #messageListener: ((message: Req) => void) | undefined;
   #sentListener: () => void = () => undefined;
@@ -89,19 +94,19 @@ class ServerStream<Req, Res> implements BidiStream<Req, Res> {
     call.on('end', () => {
       this.#end(undefined);
     });
-    // After a cancel grpc-js calls no write callback and emits no 'drain' (grpc-node #2385): this
-    // event is the only sign. It also follows a regular end, when #end does nothing any more.
+    // After a cancellation, grpc-js calls no write callback and emits no 'drain' event (grpc-node #2385), so
+    // 'cancelled' is the only notification. It is also emitted after a normal close, when `#end` has no effect.
     call.on('cancelled', () => {
-      this.#lose('the client cancelled the stream, or its connection broke');
+      this.#lose('the client cancelled the stream or its connection was lost');
     });
-    // An 'error' event without a listener would end the process; close() emits one on purpose.
+    // An 'error' event without a listener would crash the process, and `close()` emits one intentionally.
     call.on('error', (error: Error) => {
       if (!this.#closed) this.#lose(error.message);
     });
   }
 
   onMessage(listener: (message: Req) => void): void {
-    invariant(this.#messageListener === undefined, 'a stream has one message listener');
+    invariant(this.#messageListener === undefined, 'a stream must have only one message listener');
     this.#messageListener = listener;
     this.#call.on('data', (message: Req) => {
       if (this.#closed) return;
@@ -113,7 +118,7 @@ class ServerStream<Req, Res> implements BidiStream<Req, Res> {
   }
 
   onClosed(listener: (error: BellwetherError | undefined) => void): void {
-    invariant(this.#closedListener === undefined, 'a stream has one closed listener');
+    invariant(this.#closedListener === undefined, 'a stream must have only one close listener');
     this.#closedListener = listener;
     this.#notifyClosed();
   }
@@ -151,15 +156,15 @@ class ServerStream<Req, Res> implements BidiStream<Req, Res> {
   close(error?: BellwetherError): void {
     if (this.#closed) return;
     this.#closed = true;
-    // grpc-js turns an 'error' event on its side of a call into the status; a plain end is OK.
+    // grpc-js converts an 'error' event on a server call into the call's status. `end()` sends status OK.
     if (error === undefined) this.#call.end();
     else this.#call.emit('error', Object.assign(new Error(error.message), statusOf(error, this.#options)));
-    // What still arrives is read and dropped, or the client's flow-control window would stay shut.
+    // Read and discard any further messages. Otherwise the client would stay blocked by flow control.
     this.#call.resume();
     this.#end(error);
   }
 
-  /** The other end is gone. */
+  /** Ends the stream with CONNECTION_LOST after the client has cancelled or disconnected. */
   #lose(text: string): void {
     this.#closed = true;
     this.#end(new BellwetherError('CONNECTION_LOST', text));
@@ -191,7 +196,7 @@ class ServerStream<Req, Res> implements BidiStream<Req, Res> {
 function sendBufferExceeded(bufferedBytes: number, sizeBytes: number, maxBytes: number): BellwetherError {
   return new BellwetherError(
     'CONNECTION_LOST',
-    `the client reads too slowly: ${String(bufferedBytes)} bytes wait and ${String(sizeBytes)} more exceed ${String(maxBytes)}`,
+    `the client is reading too slowly: ${String(bufferedBytes)} bytes are buffered, and ${String(sizeBytes)} more would exceed the send buffer limit of ${String(maxBytes)}`,
     {
       metadata: {
         buffered_bytes: String(bufferedBytes),

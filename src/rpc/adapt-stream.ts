@@ -1,4 +1,4 @@
-/** Turns a handler of a server stream into a grpc-js handler that knows how much waits to be sent. */
+/** Adapts a server-streaming handler to a grpc-js handler that tracks the size of its send buffer. */
 
 import type { handleServerStreamingCall, ServerWritableStream } from '@grpc/grpc-js';
 import type { BellwetherError } from '../errors/bellwether-error.js';
@@ -6,28 +6,34 @@ import { type AdapterOptions, statusOf, toClientError } from './adapt.js';
 import { checkRequest } from './bounded-request.js';
 import { callerOf, checkListener, type GrpcCaller } from './caller.js';
 
-/** The server's end of a stream of answers. It ends when the handler closes it or the client goes away. */
+/** The server side of a response stream. It ends when the handler closes it or the client disconnects. */
 export interface AnswerStream<Res> {
   readonly caller: GrpcCaller;
-  /** True once it is over, however that came about. */
+  /** Whether the stream has ended for any reason. */
   readonly isClosed: boolean;
-  /** Bytes that wait to be handed to the connection: the handler must keep them within bounds. */
+  /**
+   * Number of queued bytes that have not been written to the connection. The handler is responsible for limiting
+   * it.
+   */
   readonly bufferedBytes: number;
-  /** Queues a message of `sizeBytes` bytes; does nothing once the stream is over. */
+  /** Queues a message of `sizeBytes` bytes. Has no effect if the stream has ended. */
   send(message: Res, sizeBytes: number): void;
-  /** Ends the stream with the error, or with OK, after what is queued. Does nothing the second time. */
+  /**
+   * Closes the stream with status OK or the given error, after the queued messages. Subsequent calls have no
+   * effect.
+   */
   close(error?: BellwetherError): void;
-  /** Sets the listener for messages that were handed to the connection: there is room again. */
+  /** Sets the listener that is called when a message has been written to the connection, freeing buffer space. */
   onSent(listener: () => void): void;
-  /** Sets the listener for the end of the stream, however it came about; called once. */
+  /** Sets the listener that is called once when the stream ends for any reason. */
   onClosed(listener: () => void): void;
 }
 
 /**
- * Adapts one method with a stream of answers.
+ * Adapts a server-streaming method.
  *
- * What the handler or its listeners throw, or reject with, closes the stream: a `BellwetherError` as it is, anything else as
- * INTERNAL after `onDefect`.
+ * An exception or promise rejection from the handler or its listeners closes the stream. A `BellwetherError` is
+ * sent to the client unchanged. Any other error is passed to `onInternalError` and sent as INTERNAL.
  */
 export function adaptServerStream<Req, Res>(
   handler: (request: Req, stream: AnswerStream<Res>) => void | Promise<void>,
@@ -59,11 +65,12 @@ class GrpcAnswerStream<Req, Res> implements AnswerStream<Res> {
     this.#call = call;
     this.caller = callerOf(call, options);
     this.#options = options;
-    // After a cancel grpc-js calls no write callback (grpc-node #2385): this event is the only sign.
+    // After a cancellation, grpc-js calls no write callback (grpc-node #2385), so 'cancelled' is the only
+    // notification.
     call.on('cancelled', () => {
       this.#end();
     });
-    // An 'error' event without a listener would end the process; close() emits one on purpose.
+    // An 'error' event without a listener would crash the process, and `close()` emits one intentionally.
     call.on('error', () => {
       this.#end();
     });
@@ -93,7 +100,7 @@ class GrpcAnswerStream<Req, Res> implements AnswerStream<Res> {
       this.#call.end();
       return;
     }
-    // grpc-js turns an 'error' event on its side of a call into the status.
+    // grpc-js converts an 'error' event on a server call into the call's status.
     this.#call.emit('error', Object.assign(new Error(error.message), statusOf(error, this.#options)));
   }
 

@@ -1,7 +1,8 @@
 /**
- * Turns async functions into grpc-js handlers: the only place that does.
+ * Adapts async functions to grpc-js handlers. All unary handlers must be created through this module.
  *
- * A bare async handler type-checks, but its rejection is lost and the client hangs until its deadline.
+ * Passing an async function directly to grpc-js type-checks, but a rejected promise is then ignored and the client
+ * hangs until its deadline.
  */
 import type { handleUnaryCall, ServerUnaryCall } from '@grpc/grpc-js';
 import { LIMITS } from '../broker/base/limits.js';
@@ -11,19 +12,23 @@ import { toServiceError, type WireError } from '../wire/status.js';
 import { checkRequest } from './bounded-request.js';
 import { callerOf, type CallerOptions, checkListener, type GrpcCaller } from './caller.js';
 
-/** How long before the caller's deadline a commit timeout is answered, so that the answer arrives. */
+/**
+ * How long before the client's deadline the broker times out a request, so that its error response arrives in time.
+ */
 const ANSWER_MARGIN_MS = 20;
 
 /**
- * The methods of a generated `XServer` type without its index signature, which would let a misspelt
- * method through.
+ * The methods of a generated `XServer` type without its index signature, so that a misspelled method name is a
+ * compile error.
  */
 export type ServiceHandlers<S> = { [K in keyof S as string extends K ? never : K]: S[K] };
 
-/** Given every error that is not a `BellwetherError`: a defect, to be logged with its stack. */
+/**
+ * Callback for internal errors, that is, any error other than a `BellwetherError`. It should log the stack trace.
+ */
 export type OnDefect = (error: unknown) => void;
 
-/** Serves one unary method; the options are those of the service's operations. */
+/** Handles one unary method. `options` can be passed directly to a service operation. */
 export type UnaryHandler<Req, Res> = (
   request: Req,
   caller: GrpcCaller,
@@ -32,27 +37,33 @@ export type UnaryHandler<Req, Res> = (
 
 export interface AdapterOptions extends CallerOptions {
   readonly onDefect: OnDefect;
-  /** What the callers of this listener are told instead of an error; the error itself where it is left out. */
+  /**
+   * Transforms an error before it is sent to the clients of this listener. By default, errors are sent unchanged.
+   */
   readonly told?: ((error: BellwetherError) => BellwetherError) | undefined;
 }
 
-/** The error that a client sees: its own for an operating error, INTERNAL without detail for a defect. */
+/**
+ * Returns the error to send to the client. A `BellwetherError` is returned unchanged. Any other error is reported
+ * to `onInternalError` and replaced by an INTERNAL error without details.
+ */
 export function toClientError(error: unknown, onDefect: OnDefect): BellwetherError {
   if (error instanceof BellwetherError) return error;
   onDefect(error);
-  return new BellwetherError('INTERNAL', 'the broker met a defect; its log has the details');
+  return new BellwetherError('INTERNAL', 'internal broker error; see the broker log for details');
 }
 
-/** The status that a call ends with. */
+/** Converts an error to the gRPC status of a call. */
 export function statusOf(error: BellwetherError, { told }: AdapterOptions): WireError {
   return toServiceError(told?.(error) ?? error);
 }
 
 /**
- * Adapts one unary method.
+ * Adapts a unary method.
  *
- * The call is answered once, and not at all after a cancel or the deadline (grpc-js itself answers
- * DEADLINE_EXCEEDED then). A `BellwetherError` travels with its details; any other error is a defect.
+ * The adapter responds at most once. It does not respond after a cancellation or after the deadline, when grpc-js
+ * itself sends DEADLINE_EXCEEDED. A `BellwetherError` is sent with its details, and any other error is treated as
+ * an internal error.
  */
 export function adaptUnary<Req, Res>(
   handler: UnaryHandler<Req, Res>,
@@ -61,7 +72,7 @@ export function adaptUnary<Req, Res>(
   return (call, callback) => {
     const cancellation = new AbortController();
     let answered = false;
-    // grpc-js emits 'cancelled' after every call, also after one that was answered.
+    // grpc-js emits 'cancelled' at the end of every call, even one that has received its response.
     call.on('cancelled', () => {
       if (!answered) cancellation.abort();
     });
@@ -87,7 +98,7 @@ export function adaptUnary<Req, Res>(
   };
 }
 
-/** Calls the handler so that a synchronous throw is a rejection too. */
+/** Calls the handler and converts a synchronous exception into a rejected promise. */
 async function invoke<Req, Res>(
   handler: UnaryHandler<Req, Res>,
   call: ServerUnaryCall<Req, Res>,
@@ -105,8 +116,9 @@ async function invoke<Req, Res>(
 }
 
 /**
- * Milliseconds for the work of a call, from what is left until its deadline, bounded: a little less, so that the broker's
- * own answer, which says more, comes before the deadline's.
+ * Returns the processing timeout for a call whose deadline is `remainingMs` away, capped at the maximum timeout.
+ * The timeout is slightly shorter than the deadline, so that the client receives the broker's detailed error
+ * instead of DEADLINE_EXCEEDED.
  */
 export function callTimeoutMs(remainingMs: number): number {
   if (remainingMs === Infinity) return LIMITS.defaultTimeoutMs;
@@ -115,7 +127,9 @@ export function callTimeoutMs(remainingMs: number): number {
   return Math.max(1, Math.min(leftMs, LIMITS.timeoutMsMax) - marginMs);
 }
 
-/** True for the error by which an aborted wait inside the handler ends: no defect. */
+/**
+ * Returns whether an error resulted from aborting `signal`. Such an error is expected and is not an internal error.
+ */
 function isEchoOfAbort(error: unknown, signal: AbortSignal): boolean {
   if (!signal.aborted) return false;
   return error === signal.reason || (error instanceof Error && error.name === 'AbortError');

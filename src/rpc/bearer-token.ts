@@ -1,8 +1,11 @@
-/** The token that a call shows, as HTTP has it: `authorization: Bearer TOKEN` (RFC 6750). */
+/** Extracts the bearer token from a call's `authorization: Bearer TOKEN` header (RFC 6750). */
 
 import type { Metadata } from '@grpc/grpc-js';
 
-/** What is no such token is passed on as it is, and so refused as one that nobody knows. */
+/**
+ * Returns the call's token, if any. A header without the Bearer prefix is returned unchanged, so authentication
+ * rejects it unless it is a known token.
+ */
 export function bearerToken({ metadata }: { readonly metadata: Metadata }): { readonly token?: string } {
   const [header] = metadata.get('authorization');
   return header === undefined ? {} : { token: String(header).replace(/^Bearer +/i, '') };

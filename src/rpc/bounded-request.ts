@@ -1,23 +1,29 @@
 /**
- * Refuses requests of too many elements before they are decoded. A message of the largest size may hold millions of
- * empty records or names, each of which becomes an object: that would hold up the whole broker for seconds.
+ * Rejects requests that have too many fields before they are decoded. A maximum-size message can contain millions
+ * of empty records or names. Decoding each into an object would block the event loop for seconds.
  */
 
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 
-/** Fields of a request, those of its records included: a fifth of a second of decoding at most. */
+/** Maximum number of fields in a request, including the fields of its records. Limits decoding to about 200 ms. */
 export const REQUEST_FIELDS_MAX = 250_000;
 
-/** A field takes two bytes at least: smaller requests, as good as all, are not counted. */
+/**
+ * Request size above which fields are counted. A field takes at least two bytes, so smaller requests cannot exceed
+ * the limit.
+ */
 const COUNTED_BYTES_MIN = 2 * REQUEST_FIELDS_MAX;
 
-/** Numbers of the fields that hold messages, each with those of its own. */
+/** A tree of the field numbers that contain nested messages. */
 export interface Parts {
   readonly [field: number]: Parts;
 }
 
-/** Those of the clients' requests; what is inside them counts too. */
+/**
+ * The nested message fields of each client request, by method path. Fields of nested messages count toward the
+ * limit.
+ */
 export const REQUEST_PARTS: Readonly<Record<string, Parts>> = {
   '/bellwether.v1.AdminService/AlterTopicConfig': { 2: {} },
   '/bellwether.v1.AdminService/CreateTopic': { 4: {} },
@@ -28,12 +34,15 @@ export const REQUEST_PARTS: Readonly<Record<string, Parts>> = {
   '/bellwether.v1.UserService/ChangeGrants': { 2: {}, 3: {} },
 };
 
-/** Streams between brokers carry what belongs to thousands of groups. */
+/**
+ * Path prefix of the inter-broker methods. Their streams are exempt from the limit because one message can cover
+ * thousands of Raft groups.
+ */
 const BETWEEN_BROKERS = '/bellwether.raft.';
 
 const WIRE = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const;
 
-/** The service, the fields of whose requests are counted first. */
+/** Returns a copy of a service definition that counts the fields of each request before decoding it. */
 export function boundedService<S extends ServiceDefinition>(definition: S): S {
   const methods = Object.entries(definition).map(([name, method]) => [name, bounded(method)]);
   return Object.fromEntries(methods) as S;
@@ -44,7 +53,8 @@ function bounded<Req, Res>(method: MethodDefinition<Req, Res>): MethodDefinition
   const parts = REQUEST_PARTS[method.path];
   return {
     ...method,
-    // grpc-js would answer INTERNAL to what is thrown here: the adapter throws it instead (`checkRequest`).
+    // grpc-js would report an exception from the deserializer as INTERNAL. Return the error instead, and let the
+    // adapter throw it in `checkRequest`.
     requestDeserialize: (bytes) =>
       bytes.length > COUNTED_BYTES_MIN && countFields(bytes, REQUEST_FIELDS_MAX, parts) > REQUEST_FIELDS_MAX
         ? (tooManyFields() as Req)
@@ -54,18 +64,23 @@ function bounded<Req, Res>(method: MethodDefinition<Req, Res>): MethodDefinition
 
 function tooManyFields(): BellwetherError {
   const max = String(REQUEST_FIELDS_MAX);
-  return new BellwetherError('INVALID_REQUEST', `the request has more than ${max} fields: split it`, {
-    metadata: { fields_max: max },
-  });
+  return new BellwetherError(
+    'INVALID_REQUEST',
+    `the request has more than ${max} fields: split it into smaller requests`,
+    {
+      metadata: { fields_max: max },
+    },
+  );
 }
 
-/** @throws BellwetherError when the request was refused before it was decoded. */
+/** Throws the `BellwetherError` that the deserializer returned in place of an oversized request. */
 export function checkRequest(request: unknown): void {
   if (request instanceof BellwetherError) throw request;
 }
 
 /**
- * Counts the fields of a protobuf message, and of the messages in its `parts`; stops once they are more than `max`. Bytes that are no message end the count: the decoder refuses them.
+ * Counts the fields of a protobuf message, including those of the nested messages listed in `nested`. Stops when
+ * the count exceeds `max`, or at malformed bytes, which the decoder rejects later.
  */
 function countFields(bytes: Uint8Array, max: number, parts: Parts = {}): number {
   let count = 0;
@@ -98,7 +113,7 @@ function countFields(bytes: Uint8Array, max: number, parts: Parts = {}): number 
   return count;
 }
 
-/** The low 32 bits of a varint, and where it ends. */
+/** Returns the low 32 bits of a varint and the position after it. */
 function varintAt(bytes: Uint8Array, start: number): { readonly value: number; readonly end: number } {
   let value = 0;
   let at = start;

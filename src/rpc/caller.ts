@@ -1,4 +1,4 @@
-/** Who makes a gRPC call, as its connection and its headers show. */
+/** Determines the identity of a gRPC caller from its connection and request headers. */
 
 import type { PeerCertificate, Server } from 'node:tls';
 import { ServerInterceptingCall, type ServerInterceptor, type ServerUnaryCall } from '@grpc/grpc-js';
@@ -10,7 +10,7 @@ import { toServiceError } from '../wire/status.js';
 import { bearerToken } from './bearer-token.js';
 
 export interface GrpcCaller extends Caller {
-  /** What it has shown, where that is trusted. */
+  /** The caller's TLS client certificate, if it is trusted. */
   readonly certificate?: PeerCertificate;
 }
 
@@ -19,7 +19,10 @@ type Call = Pick<ServerUnaryCall<unknown, unknown>, 'getPeer' | 'getAuthContext'
 const users = new WeakMap<PeerCertificate, string | undefined>();
 
 export interface CallerOptions {
-  /** Where brokers call: whether a certificate is that of one, which says by a header for whom it calls. */
+  /**
+   * Returns whether a certificate belongs to a broker. Set only on the peer listener, where a broker identifies the
+   * user of a forwarded request in the on-behalf-of header.
+   */
   readonly isBroker?: ((certificate: PeerCertificate) => boolean) | undefined;
 }
 
@@ -37,18 +40,19 @@ export function callerOf(call: Call, { isBroker }: CallerOptions = {}): GrpcCall
 }
 
 /**
- * Where brokers call, they do what clients do only for somebody who looks at a console.
+ * Checks that a client API call on the peer listener has the on-behalf-of header. Brokers make such calls only for
+ * users of the web console.
  *
- * @throws BellwetherError INVALID_REQUEST for a client that has taken the address for one of its own
+ * @throws BellwetherError INVALID_REQUEST if a client has connected to the peer listener by mistake
  */
 export function checkListener({ metadata }: Pick<Call, 'metadata'>, { isBroker }: CallerOptions): void {
   if (isBroker === undefined || metadata.get(ON_BEHALF_OF).length > 0) return;
   const message =
-    'only brokers are served here, it is a --peer-listen address: connect to what --listen names';
+    'this is an inter-broker listener (--peer-listen): clients must connect to the --listen address';
   throw new BellwetherError('INVALID_REQUEST', message);
 }
 
-/** Has the certificate of each connection read once: grpc-js asks for it with every call. */
+/** Caches the peer certificate of each connection, because grpc-js requests it on every call. */
 export function readCertificatesOnce(server: Server): void {
   server.on('secureConnection', (socket) => {
     const certificate = socket.getPeerCertificate(true);
@@ -56,10 +60,10 @@ export function readCertificatesOnce(server: Server): void {
   });
 }
 
-/** Refuses every call, unread, of whoever has shown no certificate that is trusted. */
+/** Interceptor that rejects a call before reading its request if the caller has no trusted certificate. */
 export const onlyTrusted: ServerInterceptor = (_method, call) => {
   if (call.getAuthContext().sslPeerCertificate !== undefined) return new ServerInterceptingCall(call);
-  const text = 'brokers take calls only from whoever shows a certificate that their CA has signed';
+  const text = 'the inter-broker listener requires a client certificate signed by the cluster CA';
   const refusal = toServiceError(new BellwetherError('CERTIFICATE_REFUSED', text));
   return new ServerInterceptingCall(call, { start: () => call.sendStatus(refusal) });
 };

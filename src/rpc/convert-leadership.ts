@@ -1,4 +1,4 @@
-/** Changes of leadership to and from their wire forms: the public one, and the one between brokers. */
+/** Converts leader changes to and from the protobuf messages of the client API and the inter-broker protocol. */
 
 import type { LeadershipReport as WireReport } from '../../gen/bellwether/raft/v1/raft_service.js';
 import {
@@ -32,10 +32,14 @@ export function causeToWire(cause: LeadershipCause): WireCause {
   return WireCause[cause];
 }
 
-/** @throws BellwetherError INVALID_REQUEST for a cause of a later version, and for none. */
+/**
+ * Converts a protobuf leader change cause to one of `causes`.
+ *
+ * @throws BellwetherError INVALID_REQUEST if the cause is unspecified, not allowed here, or from a newer version
+ */
 function causeFromWire<C extends LeadershipCause>(causes: readonly C[], wire: WireCause): C {
   const cause = causes.find((each) => WireCause[each] === wire);
-  if (cause === undefined) throw invalid('cause', 'is not one of those that stand here', wire);
+  if (cause === undefined) throw invalid('cause', 'is not a valid cause for this message', wire);
   return cause;
 }
 
@@ -43,7 +47,7 @@ export function transferCauseFromWire(wire: WireCause): TransferCause {
   return causeFromWire(TRANSFER_CAUSES, wire);
 }
 
-/** Unspecified is none. */
+/** Converts a resignation cause to its protobuf value. Undefined becomes UNSPECIFIED. */
 export function resignationToWire(cause: ResignationCause | undefined): WireCause {
   return cause === undefined ? WireCause.UNSPECIFIED : causeToWire(cause);
 }
@@ -52,12 +56,12 @@ export function resignationFromWire(wire: WireCause): ResignationCause | undefin
   return wire === WireCause.UNSPECIFIED ? undefined : causeFromWire(RESIGNATION_CAUSES, wire);
 }
 
-/** Milliseconds as whole microseconds. */
+/** Converts milliseconds to microseconds, rounded to an integer. */
 export function microsecondsOf(ms: number): number {
   return Math.round(ms * 1_000);
 }
 
-/** Microseconds of the wire in milliseconds. */
+/** Validates a protobuf field in microseconds and converts it to milliseconds. */
 export function millisecondsField(field: string, us: number): number {
   return intField(field, us, 0, MICROSECONDS_MAX) / 1_000;
 }
@@ -68,7 +72,10 @@ export function reportToWire(report: LeadershipReport): WireReport {
   return { previousLeader, previousTerm, cause: causeToWire(cause), changedAtMs, ...phases };
 }
 
-/** A report is part of an announcement, which says of whom it is. */
+/**
+ * Converts a protobuf leadership report. The Raft group, term and leader come from the enclosing leader
+ * announcement.
+ */
 export function reportFromWire(
   of: { readonly group: GroupId; readonly term: Term; readonly leader: BrokerId },
   wire: WireReport,

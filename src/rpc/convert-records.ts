@@ -1,4 +1,4 @@
-/** Records as people type them, to and from the Kafka v2 batches that are stored. */
+/** Converts between the individual records of the gRPC API and the Kafka v2 record batches that are stored. */
 
 import type { Record as WireRecord } from '../../gen/bellwether/v1/types.js';
 import { decodeRecordBatch } from '../records/batch-decode.js';
@@ -11,7 +11,7 @@ import { utf8Size } from '../records/utf8.js';
 import { invalid } from '../service/call/fields.js';
 import { readableBatch, unpackedBatch } from '../wire/unpacked-batch.js';
 
-/** One batch of all the records; those without a timestamp get `nowMs`. */
+/** Encodes the records as one batch. Records without a timestamp get `nowMs`. */
 export function encodeRecords(records: readonly WireRecord[], nowMs: number): Uint8Array {
   return encodeRecordBatch(
     records.map(({ key, value, headers, timestampMs }, i) => {
@@ -29,22 +29,22 @@ export function encodeRecords(records: readonly WireRecord[], nowMs: number): Ui
 }
 
 /**
- * Bytes of records that one answer may come to, a first record aside, however well they were compressed. With a record of 1 MiB
- * that is still less than the 4 MiB which gRPC's clients take unless they are told otherwise.
+ * Maximum uncompressed record bytes in one response. The first record is returned even if it exceeds the limit.
+ * With a 1 MiB record added, a response still fits the default 4 MiB receive limit of gRPC clients.
  */
 const ANSWER_BYTES_MAX = 2 * 1024 * 1024;
 
-/** What a record, and each of its headers, takes in a message beside its payload, at most. */
+/** Maximum protobuf encoding overhead per record and per record header, in bytes. */
 const RECORD_OVERHEAD_BYTES = 48;
 const HEADER_OVERHEAD_BYTES = 16;
 
-/** Some records, and the offset at which to go on. */
+/** Decoded records and the next offset to fetch. */
 interface Found<R> {
   readonly records: R[];
   readonly nextOffset: number;
 }
 
-/** Records from `offset` on: `recordsMax` at most, and no more bytes than one answer may have. */
+/** Decodes records starting at `offset`, limited to `recordsMax` records and `RESPONSE_BYTES_MAX` bytes. */
 export function decodeBatches(
   batches: readonly Uint8Array[],
   offset: number,
@@ -80,7 +80,7 @@ function recordsFrom(
       nextOffset = record.offset + 1;
     }
     if (records.length >= recordsMax) break;
-    // The last records of a batch may have been cleaned away.
+    // Advance to the end of the batch, because log compaction may have removed its last records.
     nextOffset = endOffsetOf(readBatchHeader(batch));
   }
   return { records, nextOffset };
@@ -95,9 +95,11 @@ function sizeOf({ key, value, headers }: StoredRecord): number {
 }
 
 /**
- * Batches from `offset` up to the one that reaches `endOffset`, without holes between the offsets of their records. For a reader
- * that may not know every codec they are ones that it reads, and no more bytes than one answer may have: of a first batch that
- * comes to more, the records that fit.
+ * Returns the batches from `offset` through the batch that reaches `endOffset`.
+ *
+ * Compacted batches are rewritten so that the offsets within each returned batch are contiguous. Unless `anyCodec`
+ * is set, snappy and LZ4 batches are decompressed and the result is limited to `RESPONSE_BYTES_MAX`. If the first
+ * batch exceeds that limit, only the records that fit are returned.
  */
 export function batchesFor(
   batches: readonly Uint8Array[],

@@ -1,4 +1,7 @@
-/** Fields of the wire as the service takes them: what proto3 cannot leave out, its enumerations, and numbers of Raft. */
+/**
+ * Validates protobuf fields and converts them to service layer types: proto3 default values, enums, and Raft terms
+ * and indexes.
+ */
 
 import { Acks as WireAcks, FetchFormat } from '../../gen/bellwether/v1/log_service.js';
 import type { Acks } from '../broker/partition/partition-host.js';
@@ -20,7 +23,7 @@ const ACKS: Readonly<Record<number, Acks>> = {
   [WireAcks.ALL]: 'all',
 };
 
-/** Undefined for proto3's "not set": 0, or an empty text. */
+/** Returns undefined if a field has its proto3 default value (0 or an empty string), and the value otherwise. */
 export function given<T extends number | string>(value: T): T | undefined {
   return value === 0 || value === '' ? undefined : value;
 }
@@ -31,20 +34,20 @@ export function acksField(value: WireAcks): Acks {
   return acks;
 }
 
-/** RECORDS unless RECORD_BATCHES are wanted. */
+/** Validates a fetch format. Defaults to RECORDS if unspecified. */
 export function formatField(value: FetchFormat): FetchFormat {
   if (value === FetchFormat.UNSPECIFIED) return FetchFormat.RECORDS;
   if (value === FetchFormat.RECORDS || value === FetchFormat.RECORD_BATCHES) return value;
   throw invalid('format', 'must be RECORDS or RECORD_BATCHES', value);
 }
 
-/** An integer in [min, max]. */
+/** Validates that a field is an integer in [min, max] and returns it. */
 export function intField(field: string, value: number, min: number, max: number): number {
   checkInt(field, value, min, max);
   return value;
 }
 
-/** An optional integer in [min, max]; undefined stays undefined. */
+/** Validates that an optional field is undefined or an integer in [min, max], and returns it. */
 export function optionalInt(
   field: string,
   value: number | undefined,

@@ -1,4 +1,4 @@
-/** Owns one grpc-js server: its options, its listening address and its orderly end. */
+/** Wraps a grpc-js server and manages its options, listen address and graceful shutdown. */
 import type { Socket } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import { Server as TlsServer } from 'node:tls';
@@ -28,57 +28,67 @@ import {
 } from './receive-window.js';
 import { boundUnread, type UnreadLimits } from './unread.js';
 
-/** How long after the grace a connection may take to end in order. An end can fail to come where a write was under way. */
+/**
+ * Additional time after the grace period before remaining sockets are destroyed. A connection with a write in
+ * flight may never finish closing.
+ */
 const BREAK_OFF_MS = 500;
 
-/** Options of `createGrpcServer`. */
 export interface GrpcServerOptions {
-  /** Default: those of `wire/channel-options.ts`. */
+  /** gRPC channel options. Defaults to `serverOptions()` from `wire/channel-options.ts`. */
   readonly channelOptions?: ServerOptions;
-  /** Receive window of a stream and of a connection in bytes. Default 4 MiB. */
+  /** HTTP/2 receive window per stream and per connection, in bytes. Defaults to 4 MiB. */
   readonly receiveWindowBytes?: number;
-  /** For callers that nobody vouches for: bounds what they have half sent. */
+  /** Limits on partially received requests. Set this on listeners that accept untrusted clients. */
   readonly halfSent?: HalfSentLimits;
-  /** And what waits for them unread. */
+  /** Limits on buffered responses that clients have not read. */
   readonly unread?: UnreadLimits;
-  /** Left out: without TLS. */
+  /** TLS configuration. If omitted, the server uses plaintext. */
   readonly tls?: Tls | undefined;
-  /** Who may call. With TLS nobody is taken for a broker without a certificate. Default: clients. */
+  /**
+   * Whether the listener serves clients or brokers. With TLS, brokers must present a certificate. Defaults to
+   * clients.
+   */
   readonly callers?: Callers;
-  /** Given one line for each thing that works less well than it should. */
+  /** Called with a one-line message for each non-fatal problem. */
   readonly onWarning: (text: string) => void;
 }
 
-/** A server that can be ended. */
+/** A gRPC server that supports graceful shutdown. */
 export interface GrpcServer {
   /**
-   * Adds a service. Name the generated server type, `addService<XServer>(XService, handlers)`: then a
-   * misspelt or missing method does not compile.
+   * Adds a service. Pass the generated server type, as in `addService<XServer>(XService, handlers)`, so that a
+   * misspelled or missing method is a compile error.
    */
   addService<S extends UntypedServiceImplementation>(
     definition: ServiceDefinition,
     handlers: ServiceHandlers<S>,
   ): void;
-  /** The grpc-js server, for packages that add their own services to it. */
+  /** The underlying grpc-js server, for packages that register their own services. */
   readonly server: Server;
   /**
-   * Listens on HOST:PORT (port 0: a free one) and returns the port.
+   * Listens on HOST:PORT and returns the bound port. Port 0 selects a free port.
    *
-   * @throws BellwetherError ADDRESS_UNAVAILABLE - in use, not of this machine, or not an address.
+   * @throws BellwetherError ADDRESS_UNAVAILABLE if the address is in use, not local or malformed
    */
   bind(address: string): Promise<number>;
-  /** Hands the connections that begin with `opening` to `take`, unread, in place of grpc-js. Call it after `bind`. */
+  /**
+   * Passes connections that start with `opening` to `take`, unread, instead of to grpc-js. Call this after `bind`.
+   */
   divert(opening: Buffer, take: (socket: Socket) => void): void;
-  /** Registers what ends long-lived streams; `close` calls it, and nothing else ends them in time. */
+  /**
+   * Registers a callback that `close` calls to end long-lived streams, which would otherwise delay the shutdown.
+   */
   onClose(closer: () => void | Promise<void>): void;
   /**
-   * Refuses new connections, runs the closers, lets the calls in flight end, and after `graceMs`
-   * milliseconds breaks off what is left. Resolves when no connection remains; a second call joins the first.
+   * Shuts down the server. Stops accepting connections, runs the `onClose` callbacks, waits up to `graceMs` for
+   * in-flight calls and then aborts the rest. Resolves when all connections are closed. Repeated calls return the
+   * same promise.
    */
   close(graceMs: number): Promise<void>;
 }
 
-/** Makes a server; it listens after `bind`. */
+/** Creates a gRPC server. Call `bind` to start listening. */
 export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   silenceBindErrors();
   const server = new Server({
@@ -131,7 +141,10 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   };
 }
 
-/** Has a server that listens with TLS heed what grpc-js leaves out. @returns What takes connections without TLS, if any. */
+/**
+ * Adds the TLS handling that grpc-js lacks to a listening server. Returns the injector for plaintext connections,
+ * if plaintext is allowed.
+ */
 function secure(server: Server, tls: Tls): ConnectionInjector | undefined {
   const servers = http2ServersOf(server) ?? [];
   const plaintext = tls.allowsPlaintext
@@ -166,12 +179,14 @@ function listen(server: Server, address: string, credentials: ServerCredentials)
   });
 }
 
-/** The part of grpc-js's "No address added out of total 1 resolved errors: [...]" that says why. */
+/**
+ * Extracts the underlying cause from the grpc-js error "No address added out of total 1 resolved errors: [...]".
+ */
 function reasonOf(error: Error): string {
   return /errors: \[(?<reasons>.*)\]$/s.exec(error.message)?.groups?.['reasons'] ?? error.message;
 }
 
-/** grpc-js prints a failed bind besides reporting it, but whoever called `bind` reports it. */
+/** Suppresses the grpc-js log message for a failed bind. The caller of `bind` already reports the error. */
 function silenceBindErrors(): void {
   setLogger({
     error: (message: unknown, ...details: unknown[]) => {
@@ -190,8 +205,8 @@ async function shutDown(shutdown: {
   readonly warn: (text: string) => void;
 }): Promise<void> {
   const { server, boundAddress } = shutdown;
-  // drain, not forceShutdown: with channelz off the latter knows no sessions and would leave them open
-  // (grpc-js 1.14); and drain must come first, for it skips sessions that tryShutdown has closed.
+  // Use drain instead of forceShutdown, which leaves sessions open if channelz is disabled (grpc-js 1.14). Call
+  // drain first, because it skips sessions that tryShutdown has already closed.
   if (boundAddress !== undefined) server.drain(boundAddress, shutdown.graceMs);
   shutdown.plaintext?.drain(shutdown.graceMs);
   const drained = new Promise<void>((resolve) => {
@@ -203,7 +218,7 @@ async function shutDown(shutdown: {
     Promise.resolve()
       .then(closer)
       .catch((error: unknown) => {
-        shutdown.warn(`a stream did not end in order: ${String(error)}`);
+        shutdown.warn(`failed to close a stream during shutdown: ${String(error)}`);
       });
   }
   const brokenOff = setTimeout(shutdown.graceMs + BREAK_OFF_MS, undefined, { ref: false });
@@ -211,7 +226,7 @@ async function shutDown(shutdown: {
   for (const socket of shutdown.sockets) socket.destroy();
 }
 
-/** Has the open connections of a server that listens in a set. */
+/** Tracks the open connections of a listening server in `sockets`. */
 function follow(server: Server, sockets: Set<Socket>): void {
   for (const each of http2ServersOf(server) ?? []) {
     each.on('connection', (socket: Socket) => {

@@ -1,9 +1,10 @@
 /**
- * Bounds the memory of requests that clients have begun to send and not ended. grpc-js keeps what has come of each, up
- * to the largest message, for as long as its connection stands.
+ * Limits the memory used by partially received requests. grpc-js buffers each partial request, up to the maximum
+ * message size, for as long as its connection stays open.
  *
- * Follows the frames of gRPC (a flag, four bytes of length, the message) in what each stream brings. A stream whose
- * message does not go on is ended, and, while all of them together hold too much, the one that began first.
+ * This module tracks the gRPC framing (a flag, a 4-byte length and the message) of each stream. It resets a stream
+ * whose message has stalled. While the total exceeds the limit, it also resets the stream with the oldest partial
+ * message.
  */
 
 import { constants, type ServerHttp2Stream } from 'node:http2';
@@ -12,13 +13,13 @@ import { MESSAGE_PREFIX_BYTES } from './direct/frames.js';
 import { http2ServersOf } from './receive-window.js';
 
 export interface HalfSentLimits {
-  /** Bytes of all messages that are not complete. */
+  /** Maximum total size of all partially received messages, in bytes. */
   readonly bytesMax: number;
-  /** Longest time without another byte of a message that was begun, in milliseconds. */
+  /** Maximum time without receiving further bytes of a partial message, in milliseconds. */
   readonly stallMsMax: number;
 }
 
-/** What has come of the message that a stream is at. */
+/** Tracks how much of a stream's current message has been received. */
 class Partial {
   readonly stream: ServerHttp2Stream;
   bytes = 0;
@@ -48,7 +49,7 @@ class Partial {
   }
 }
 
-/** Bytes of incomplete messages, and the calls that hold them, the earliest first. */
+/** Tracks the streams that have a partial message, oldest first, and the total size of those messages. */
 class HalfSent {
   readonly #limits: HalfSentLimits;
   readonly #partials = new Set<Partial>();
@@ -63,7 +64,10 @@ class HalfSent {
     return this.#bytes;
   }
 
-  /** Follows what a stream brings. Listens behind grpc-js, which says when it flows. */
+  /**
+   * Tracks the data received on a stream. The listener is added after that of grpc-js, which pauses and resumes the
+   * stream.
+   */
   follow(stream: ServerHttp2Stream): void {
     const partial = new Partial(stream);
     stream.on('data', (chunk: Buffer) => {
@@ -99,7 +103,7 @@ class HalfSent {
 
   #end(partial: Partial): void {
     this.#forget(partial);
-    // Not from within the event that brought its data: Node is still reading from the session.
+    // Defer the reset, because Node is still reading from the HTTP/2 session during the 'data' event.
     setImmediate(() => {
       partial.stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
     });
@@ -112,11 +116,14 @@ class HalfSent {
   }
 }
 
-/** Bounds what clients of a server that listens have half sent. @returns A warning, when grpc-js has moved its fields. */
+/**
+ * Enforces the limits on partially received requests for a listening server. Returns a warning message if the
+ * grpc-js internals have changed.
+ */
 export function boundHalfSent(server: Server, limits: HalfSentLimits): string | undefined {
   const http2Servers = http2ServersOf(server);
   if (http2Servers === undefined)
-    return 'grpc-js has moved its servers: requests that are half sent have no bound';
+    return 'cannot access the HTTP/2 servers of this grpc-js version: memory for partially received requests is not limited';
   const halfSent = new HalfSent(limits);
   for (const http2Server of http2Servers) {
     http2Server.on('stream', (stream: ServerHttp2Stream) => {

@@ -1,9 +1,9 @@
-/** Serves grpc.health.v1: whether this broker, and each of its public services, takes requests. */
+/** Implements grpc.health.v1, which reports whether the broker and each of its public services accept requests. */
 import type { handleServerStreamingCall, Server, UntypedServiceImplementation } from '@grpc/grpc-js';
 import { HealthImplementation } from 'grpc-health-check';
 import { invariant } from '../base/invariant.js';
 
-/** Full names of the services that clients may ask about, besides '' for the broker as a whole. */
+/** Fully qualified service names that clients can check. The empty name refers to the whole broker. */
 export const PUBLIC_SERVICES = [
   'bellwether.v1.PartitionService',
   'bellwether.v1.MetadataService',
@@ -13,15 +13,15 @@ export const PUBLIC_SERVICES = [
   'bellwether.v1.UserService',
 ] as const;
 
-/** The health of one broker: NOT_SERVING until `setServing(true)`. */
+/** The gRPC health status of a broker. The status is NOT_SERVING until `setServing(true)` is called. */
 export interface HealthService {
-  /** Tells every watcher at once. */
+  /** Sets the status and immediately notifies all Watch streams. */
   setServing(serving: boolean): void;
-  /** Reports NOT_SERVING and ends every Watch stream, which never ends by itself. */
+  /** Reports NOT_SERVING and closes all Watch streams, which would otherwise stay open indefinitely. */
   close(): void;
 }
 
-/** What a Watch handler and its call look like from outside; the messages do not matter here. */
+/** Types of the Watch handler and its call. The message types are not needed here. */
 type WatchHandler = handleServerStreamingCall<unknown, unknown>;
 type WatchCall = Parameters<WatchHandler>[0];
 
@@ -50,13 +50,16 @@ export function addHealthService(server: Pick<Server, 'addService'>): HealthServ
   };
 }
 
-/** grpc-health-check keeps its Watch calls to itself; this wraps the method to end them at shutdown. */
+/**
+ * Wraps the Watch handler to track its calls, so that they can be closed at shutdown. grpc-health-check does not
+ * expose them.
+ */
 function rememberWatchCalls(
   handlers: UntypedServiceImplementation,
   watchCalls: Set<WatchCall>,
 ): UntypedServiceImplementation {
   const watch = handlers['watch'] as WatchHandler | undefined;
-  invariant(watch !== undefined, 'grpc-health-check implements Watch');
+  invariant(watch !== undefined, 'grpc-health-check must implement Watch');
   const remembering: WatchHandler = (call) => {
     watchCalls.add(call);
     call.on('cancelled', () => watchCalls.delete(call));

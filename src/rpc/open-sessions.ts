@@ -1,10 +1,13 @@
-/** Counts the connections of a grpc-js server that listens. */
+/** Counts the open connections of a listening grpc-js server. */
 
 import type { ServerHttp2Session } from 'node:http2';
 import type { Server } from '@grpc/grpc-js';
 import { http2ServersOf } from './receive-window.js';
 
-/** The returned function tells how many are open; 0 for ever when grpc-js has moved its servers. */
+/**
+ * Returns a function that reports the number of open connections. It always reports 0 if the grpc-js internals have
+ * changed.
+ */
 export function countSessions(server: Server): () => number {
   let open = 0;
   for (const http2Server of http2ServersOf(server) ?? []) {

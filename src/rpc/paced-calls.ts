@@ -1,17 +1,21 @@
 /**
- * Begins the calls of a server a few in each turn of the event loop. One read of a socket may bring a thousand of them, and
- * to begin all at once takes so long that the peers elect other leaders.
+ * Limits the number of gRPC calls that start in one event loop iteration. A single socket read can deliver a
+ * thousand calls. Starting all of them together would block the event loop long enough for other brokers to elect
+ * new leaders.
  */
 
 import type { ServerHttp2Stream } from 'node:http2';
 import type { Server } from '@grpc/grpc-js';
 import { http2ServersOf } from './receive-window.js';
 
-/** Some 20 ms of a broker that has just started. */
+/**
+ * Maximum number of calls started per event loop iteration. Starting this many takes about 20 ms on a newly started
+ * broker.
+ */
 export const CALLS_PER_TURN_MAX = 48;
 
 class Turns {
-  /** Oldest first. HTTP/2 bounds them, as it bounds the open streams of a connection. */
+  /** Queued calls, oldest first. The HTTP/2 limit on concurrent streams per connection bounds the queue. */
   readonly #waiting: (() => void)[] = [];
   #begun = 0;
 
@@ -31,17 +35,20 @@ class Turns {
   }
 }
 
-/** Call it last: it holds calls back from all who listen for them by then. @returns A warning, when grpc-js has moved its fields. */
+/**
+ * Throttles the start of calls on a listening server. Call this after all other 'stream' listeners have been added,
+ * because it wraps only the existing ones. Returns a warning message if the grpc-js internals have changed.
+ */
 export function paceCalls(server: Server): string | undefined {
   const http2Servers = http2ServersOf(server);
   if (http2Servers === undefined)
-    return 'grpc-js has moved its servers: a burst of calls may hold the broker up';
+    return 'cannot access the HTTP/2 servers of this grpc-js version: a burst of calls may block the event loop';
   const turns = new Turns();
   for (const http2Server of http2Servers) {
     const listeners = http2Server.listeners('stream');
     http2Server.removeAllListeners('stream');
     http2Server.on('stream', (stream: ServerHttp2Stream, ...rest: unknown[]) => {
-      // A client may reset a call that waits: an error without a listener would end the process.
+      // A client may reset a queued call, and an 'error' event without a listener would crash the process.
       stream.on('error', () => undefined);
       turns.take(() => {
         if (stream.closed || stream.destroyed) stream.destroy();

@@ -1,20 +1,20 @@
 /**
- * Opens the HTTP/2 receive window of a grpc-js server beyond 65,535 bytes.
+ * Increases the HTTP/2 receive window of a grpc-js server above the default of 65,535 bytes.
  *
- * grpc-js 1.14 reads `grpc-node.flow_control_window` on clients only (grpc-node PR #3058), and the
- * small window is the ceiling of every stream from client to server: up to six times the throughput.
- * Until that PR is released this sets private fields, and its test asks a real HTTP/2 session.
+ * grpc-js 1.14 applies `grpc-node.flow_control_window` only to clients (grpc-node PR #3058). The default window
+ * limits every client-to-server stream, and a larger one gives up to six times the throughput. Until that PR is
+ * released, this module sets private grpc-js fields. Its test checks the result on a real HTTP/2 session.
  */
 import type { Http2Server } from 'node:http2';
 import type { Server } from '@grpc/grpc-js';
 
-/** Receive window of one stream and of one connection: 4 MiB. */
+/** Receive window per stream and per connection: 4 MiB. */
 export const RECEIVE_WINDOW_BYTES = 4 * 1024 * 1024;
 
 /**
- * Sets the window of every stream. Call it before `bindAsync`, which copies the settings.
+ * Sets the initial receive window of every stream. Call this before `bindAsync`, which copies the settings.
  *
- * @returns what to report as a warning, when grpc-js has moved its fields; the server works, slower.
+ * @returns A warning message if the grpc-js internals have changed. The server then works with lower throughput.
  */
 export function openStreamWindows(server: Server, windowBytes: number): string | undefined {
   const options = property(server, 'commonServerOptions');
@@ -28,9 +28,9 @@ export function openStreamWindows(server: Server, windowBytes: number): string |
 }
 
 /**
- * Sets the window of every connection made from now on. Call it when `bindAsync` has ended.
+ * Sets the receive window of every new connection. Call this after `bindAsync` has completed.
  *
- * @returns what to report as a warning, when grpc-js has moved its fields; the server works, slower.
+ * @returns A warning message if the grpc-js internals have changed. The server then works with lower throughput.
  */
 export function openConnectionWindows(server: Server, windowBytes: number): string | undefined {
   const http2Servers = http2ServersOf(server);
@@ -43,7 +43,7 @@ export function openConnectionWindows(server: Server, windowBytes: number): stri
   return undefined;
 }
 
-/** The HTTP/2 servers of a grpc-js server that listens; undefined when grpc-js has moved them. */
+/** Returns the HTTP/2 servers of a listening grpc-js server, or undefined if the grpc-js internals have changed. */
 export function http2ServersOf(server: Server): readonly Http2Server[] | undefined {
   const http2Servers = property(server, 'http2Servers');
   if (!(http2Servers instanceof Map) || http2Servers.size === 0) return undefined;
@@ -52,7 +52,7 @@ export function http2ServersOf(server: Server): readonly Http2Server[] | undefin
 }
 
 function warning(field: string): string {
-  return `grpc-js has no ${field} as expected: the receive window stays at 65535 bytes, and writes are slower`;
+  return `cannot access ${field} in this grpc-js version: the receive window stays at 65535 bytes, which reduces write throughput`;
 }
 
 function property(owner: object, name: string): unknown {

@@ -5,33 +5,36 @@ import { ReflectionService } from '@grpc/reflection';
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
 import { invariant } from '../base/invariant.js';
 
-/** Protocol between brokers: of no use to clients, who cannot reach it anyway. */
+/**
+ * Path prefix of the inter-broker protocol files. Reflection omits them because clients cannot call those services.
+ */
 const PRIVATE_FILES = 'bellwether/raft/';
 
 /** Field numbers of google.protobuf.FileDescriptorSet.file and FileDescriptorProto.name. */
 const FILE_FIELD = 1;
 const NAME_FIELD = 1;
 
-/** What `Server.addService` takes. */
+/** The arguments of `Server.addService`. */
 type Service = Parameters<Server['addService']>;
 
 let services: readonly Service[] | undefined;
 
 /**
- * Adds the reflection services of the client listener.
+ * Adds the reflection services to the client listener.
  *
- * They serve the descriptors as buf compiled them. Loading them through proto-loader would lose the
- * imports between files (grpc-node #2934, #3018), and clients would fail to resolve types.
+ * The services return the descriptors exactly as buf compiled them. Loading the descriptors through proto-loader
+ * would drop the imports between files (grpc-node #2934, #3018), and clients would fail to resolve types.
  */
 export function addReflectionService(server: Pick<Server, 'addService'>): void {
-  // Made once for all brokers of a process: it takes some 50 ms, and nothing in it is of one server.
+  // Create the services once per process, because they take about 50 ms to build and have no per-server state.
   services ??= makeServices();
   for (const [definition, handlers] of services) server.addService(definition, handlers);
 }
 
 function makeServices(): readonly Service[] {
   const fileDescriptorProtos = publicDescriptors(readFileSync(descriptorsUrl()));
-  // The constructor reads only `fileDescriptorProtos`; an enum's is the smallest package definition.
+  // `ReflectionService` reads only `fileDescriptorProtos`, so pass the smallest valid package definition: a single
+  // enum.
   const packageDefinition = {
     all: { format: 'Protocol Buffer 3 EnumDescriptorProto', type: {}, fileDescriptorProtos },
   } as const;
@@ -42,14 +45,17 @@ function makeServices(): readonly Service[] {
   return made;
 }
 
-/** The files of a FileDescriptorSet that clients may see, each as the bytes of its FileDescriptorProto. */
+/** Returns the serialized FileDescriptorProto of each public file in a FileDescriptorSet. */
 export function publicDescriptors(descriptorSet: Uint8Array): Buffer[] {
   return [...lengthDelimited(descriptorSet, FILE_FIELD)]
     .filter((file) => !fileName(file).startsWith(PRIVATE_FILES))
     .map((file) => Buffer.from(file));
 }
 
-/** gen/ is two folders up from src/rpc/reflection.ts, and three from dist/src/rpc/reflection.js. */
+/**
+ * Returns the URL of gen/descriptors.binpb. gen/ is two directories up from src/rpc/ and three up from
+ * dist/src/rpc/.
+ */
 function descriptorsUrl(): URL {
   const root = import.meta.url.endsWith('.ts') ? '../../' : '../../../';
   return new URL(`${root}gen/descriptors.binpb`, import.meta.url);
@@ -57,11 +63,11 @@ function descriptorsUrl(): URL {
 
 function fileName(file: Uint8Array): string {
   const [name] = lengthDelimited(file, NAME_FIELD);
-  invariant(name !== undefined, 'every file descriptor has a name');
+  invariant(name !== undefined, 'every file descriptor must have a name');
   return new TextDecoder().decode(name);
 }
 
-/** The values of one length-delimited field, in the order of the message. */
+/** Yields the values of a length-delimited protobuf field in message order. */
 function* lengthDelimited(message: Uint8Array, field: number): Generator<Uint8Array> {
   const reader = new BinaryReader(message);
   while (reader.pos < reader.len) {

@@ -1,23 +1,23 @@
 /**
- * Ends the streams of clients that do not read what they asked for, once all that waits for them together takes too much.
- * What a client does not read waits in the memory of the broker for as long as its connection stands.
+ * Limits the memory used by responses that clients have not read. Unread responses stay in broker memory for as
+ * long as the connection is open, so the streams of stalled clients are reset when the total exceeds a limit.
  */
 
 import { constants, type ServerHttp2Stream } from 'node:http2';
 import type { Server } from '@grpc/grpc-js';
 import { http2ServersOf } from './receive-window.js';
 
-/** Pause between two looks. */
+/** Interval between checks of the send buffers. */
 const LOOK_MS = 1_000;
 
 export interface UnreadLimits {
-  /** Bytes that may wait for all clients together before any stream is ended. */
+  /** Maximum total unread bytes across all clients before stalled streams are reset. */
   readonly bytesMax: number;
-  /** A client that has taken nothing for this long does not read, in milliseconds. */
+  /** Time without read progress after which a client is considered stalled, in milliseconds. */
   readonly stallMsMax: number;
 }
 
-/** What waited for a client at the last look, and since when it is the same. */
+/** A stream's unread bytes at the last check, and the time at which that number last changed. */
 interface Waiting {
   readonly bytes: number;
   readonly sinceMs: number;
@@ -69,11 +69,14 @@ class Unread {
   }
 }
 
-/** Bounds what waits for clients of a server that listens. @returns A warning, when grpc-js has moved its fields. */
+/**
+ * Enforces the limits on unread responses for a listening server. Returns a warning message if the grpc-js
+ * internals have changed.
+ */
 export function boundUnread(server: Server, limits: UnreadLimits): string | undefined {
   const http2Servers = http2ServersOf(server);
   if (http2Servers === undefined)
-    return 'grpc-js has moved its servers: answers that nobody reads have no bound';
+    return 'cannot access the HTTP/2 servers of this grpc-js version: memory for unread responses is not limited';
   const unread = new Unread(limits);
   for (const http2Server of http2Servers) {
     http2Server.on('stream', (stream: ServerHttp2Stream) => {

@@ -1,8 +1,8 @@
 /**
- * Encodes answers that carry record batches with one copy of each. ts-proto copies them three times: into a
- * buffer that doubles, out of it, and into a Buffer.
+ * Optimized encoder for responses that contain record batches. It copies each batch once, whereas ts-proto copies
+ * it three times: into a growing buffer, out of that buffer and into a Buffer.
  *
- * The same bytes as ts-proto's for the same message; a property test holds that.
+ * A property test verifies that the output is identical to that of ts-proto.
  */
 
 import { ConsumeResponse, FetchResponse } from '../../gen/bellwether/v1/log_service.js';
@@ -17,10 +17,10 @@ import {
   writeVarint,
 } from './protobuf.js';
 
-/** The fields of both answers, which have the same numbers in both (log_service.proto). */
+/** A Consume or Fetch response. Both use the same field numbers (log_service.proto). */
 type Answer = ConsumeResponse | FetchResponse;
 
-/** First bytes of the fields: number << 3 | wire type. */
+/** Protobuf field tags, computed as `field number << 3 | wire type`. */
 const TAG = {
   RECORD_BATCHES: 0x12,
   HIGH_WATERMARK: 0x18,
@@ -56,6 +56,6 @@ function encodeBatches(answer: Answer): Buffer {
   at = writeNumberField(bytes, at, TAG.LOG_START_OFFSET, logStartOffset);
   at = writeNumberField(bytes, at, TAG.NEXT_OFFSET, nextOffset);
   at = writeTextField(bytes, at, TAG.TOPIC_ID, topicId);
-  invariant(at === size, 'an answer has the size that was computed', { at, size });
+  invariant(at === size, 'the encoded response must have the computed size', { at, size });
   return bytes;
 }

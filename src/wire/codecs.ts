@@ -1,25 +1,31 @@
-/** The codecs of record batches. All are read; gzip is written too, and zstd where Node has it, from 22.15 on. */
+/**
+ * Compression codecs for record batches. All codecs support decompression. Compression is supported for gzip, and
+ * for zstd on Node 22.15 or later.
+ */
 import { promisify } from 'node:util';
 import { setImmediate } from 'node:timers/promises';
 import * as zlib from 'node:zlib';
 import { lz4Steps, snappySteps, type Steps, tooLarge, zstdSteps } from './stepped-codecs.js';
 
-/** Compression of a batch as its header has it: Kafka's numbers. */
+/** Kafka's compression type IDs, as stored in the record batch header. */
 export const CODEC = { gzip: 1, snappy: 2, lz4: 3, zstd: 4 } as const;
 
-/** What the records of a batch may come to when they are decompressed, in bytes: no bomb gets beyond it. */
+/** Maximum decompressed size of a batch's records, in bytes. Protects against decompression bombs. */
 export const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
 
-/** How far a decompression may go. */
+/** Limits for one decompression. */
 export interface Bounds {
-  /** In bytes; more is an error, see `isTooLarge`. */
+  /** Maximum output size in bytes. Exceeding it causes an error that `isTooLarge` recognizes. */
   readonly maxOutputLength: number;
-  /** Bytes that are made in one step, beside the event loop or on it. */
+  /** Number of output bytes produced per step, either on the thread pool or on the event loop. */
   readonly chunkSize?: number;
 }
 
 export interface Codec {
-  /** Undefined where this Node cannot. Beside the event loop, as `decompress`, or in steps. */
+  /**
+   * Compresses bytes, or is undefined if this Node version cannot compress with the codec. Like `decompress`, it
+   * does not block the event loop: asynchronous methods run on the thread pool or in short steps.
+   */
   readonly compress?: (bytes: Uint8Array) => Promise<Buffer>;
   decompress(bytes: Uint8Array, bounds: Bounds): Promise<Buffer>;
   decompressSync(bytes: Uint8Array, bounds: Bounds): Buffer;
@@ -27,7 +33,7 @@ export interface Codec {
 
 type Callback = (error: Error | null, result: Buffer) => void;
 
-/** Those functions of node:zlib that came with Node 22.15; the types of Node 20 do not know them. */
+/** The zstd functions that node:zlib added in Node 22.15. The Node 20 type definitions do not include them. */
 interface Zstd {
   readonly zstdCompress?: (bytes: Uint8Array, callback: Callback) => void;
   readonly zstdDecompress?: (bytes: Uint8Array, bounds: Bounds, callback: Callback) => void;
@@ -47,7 +53,7 @@ const CODECS: Readonly<Record<number, Codec>> = {
   [CODEC.zstd]: zstdOf(zlib as typeof zlib & Zstd) ?? stepped(zstdSteps),
 };
 
-/** Undefined for a number that is no codec's. */
+/** Returns the codec for a compression type ID, or undefined if the ID is 0 (no compression) or unknown. */
 export function codecOf(compression: number): Codec | undefined {
   return CODECS[compression];
 }
@@ -90,7 +96,7 @@ class Pieces {
   }
 }
 
-/** Whether a decompression was given up at its bound. */
+/** Returns whether a decompression failed because its output exceeded the size limit. */
 export function isTooLarge(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'ERR_BUFFER_TOO_LARGE';
 }

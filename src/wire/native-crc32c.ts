@@ -1,7 +1,9 @@
 import { computeCrc32cBy } from '../base/crc32c.js';
 import { nativeCrc } from '../base/native-crc.js';
 
-/** Has CRC-32C computed by the processor's own instructions, where the package for it is there. @returns Whether it is. */
+/**
+ * Enables hardware-accelerated CRC-32C if the optional native package is installed. Returns whether it was enabled.
+ */
 export function useNativeCrc32c(): boolean {
   const native = nativeCrc();
   if (native !== undefined) computeCrc32cBy((bytes) => native.crc32c(bytes));

@@ -1,10 +1,9 @@
 /**
- * The messages of a ProduceStream as a broker reads and writes them and a client reads the answers: one of each for a
- * record alone. Encoded straight into a Buffer, decoded without BigInt (proto-reader.ts). Answers with an error, and
- * requests of clients that write other fields than ours, are left to ts-proto. The client's encoder is
- * client/produce-codec.ts.
+ * Optimized codecs for ProduceStream messages, of which there can be one request and one response per record. The
+ * encoder writes directly into a Buffer, and the decoders avoid BigInt (proto-reader.ts). Error responses and
+ * requests with unknown fields fall back to ts-proto. The client's request encoder is in client/producer/produce-codec.ts.
  *
- * The same messages as ts-proto's both ways; property tests hold that.
+ * Property tests verify that encoding and decoding match ts-proto.
  */
 
 import {
@@ -16,7 +15,7 @@ import { invariant } from '../base/invariant.js';
 import { ProtoReader } from './proto-reader.js';
 import { asBuffer, numberFieldSize, writeNumberField } from './protobuf.js';
 
-/** First bytes of the fields: number << 3 | wire type (log_service.proto). */
+/** Protobuf field tags from log_service.proto, computed as `field number << 3 | wire type`. */
 export const REQUEST_TAG = {
   REQUEST_ID: 0x08,
   TOPIC: 0x12,
@@ -36,7 +35,11 @@ const ANSWER_TAG = {
 
 const NOTHING = new Uint8Array(0);
 
-/** The batch is a view of `bytes`. @throws what the generated decoder throws for bytes that are no such message */
+/**
+ * Decodes a ProduceStream request. The record batch is a view of `bytes`, not a copy.
+ *
+ * @throws the generated decoder's error if the bytes are malformed
+ */
 export function decodeProduceStreamRequest(bytes: Uint8Array): ProduceStreamRequest {
   const reader = new ProtoReader(bytes);
   const end = bytes.length;
@@ -81,11 +84,15 @@ export function encodeProduceStreamResponse(response: ProduceStreamResponse): Bu
   at = writeNumberField(bytes, at, ANSWER_TAG.TERM, term);
   at = writeNumberField(bytes, at, ANSWER_TAG.RECORD_COUNT, recordCount);
   at = writeNumberField(bytes, at, ANSWER_TAG.DUPLICATE, duplicate);
-  invariant(at === size, 'an answer has the size that was computed', { at, size });
+  invariant(at === size, 'the encoded response must have the computed size', { at, size });
   return bytes;
 }
 
-/** @throws what the generated decoder throws for bytes that are no such message */
+/**
+ * Decodes a ProduceStream response.
+ *
+ * @throws the generated decoder's error if the bytes are malformed
+ */
 export function decodeProduceStreamResponse(bytes: Uint8Array): ProduceStreamResponse {
   const reader = new ProtoReader(bytes);
   const end = bytes.length;

@@ -1,15 +1,15 @@
 /**
- * Reads the fields that hand-made decoders of hot paths know. ts-proto's decoders make a BigInt and a text of each
- * 64-bit number.
+ * A minimal protobuf reader for the optimized decoders on hot paths. It avoids ts-proto's conversion of every
+ * 64-bit number to a BigInt and a string.
  *
- * It gives up on all else that protobuf's wire format allows or refuses: negative and very large numbers, unknown
- * fields, bytes that end too soon. Such a message is left to the generated decoder, which says what it means or why
- * it is refused; so the two never differ.
+ * The reader supports only the common cases. For negative or very large numbers, unknown fields and truncated
+ * input, it sets `needsFallback`. The caller then passes the message to the generated decoder, which decodes or
+ * rejects it, so the two decoders always agree.
  */
 
 import { INT32_MAX, TOPIC_NAME_CHARACTERS_MAX } from '../base/limits.js';
 
-/** Bytes of the longest varint that is read here: numbers below 2^49. */
+/** Maximum supported varint length in bytes, enough for values below 2^49. */
 const VARINT_BYTES_MAX = 7;
 
 export class ProtoReader {
@@ -21,12 +21,15 @@ export class ProtoReader {
     this.#bytes = bytes;
   }
 
-  /** True once something was met that is not read here: what was returned since then counts for nothing. */
+  /**
+   * Whether the reader has encountered unsupported input. If so, discard the values read and use the generated
+   * decoder.
+   */
   get hasGivenUp(): boolean {
     return this.#hasGivenUp;
   }
 
-  /** True while there is more to read of the message that ends before byte `end`. */
+  /** Returns whether the position is before `end` and no fallback is needed. */
   isBefore(end: number): boolean {
     return this.#at < end && !this.#hasGivenUp;
   }
@@ -35,7 +38,7 @@ export class ProtoReader {
     this.#hasGivenUp = true;
   }
 
-  /** A varint from 0 to 2^49 - 1: a tag, a length or an int64. */
+  /** Reads a varint from 0 to 2^49 - 1, such as a tag, a length or an int64. */
   number(): number {
     const bytes = this.#bytes;
     let value = 0;
@@ -50,26 +53,29 @@ export class ProtoReader {
     return 0;
   }
 
-  /** From 0 to 2^31 - 1. */
+  /** Reads a varint from 0 to 2^31 - 1. */
   int32(): number {
     const value = this.number();
     if (value > INT32_MAX) this.giveUp();
     return value;
   }
 
-  /** Reads the length of what lies inside `end`; returns the byte behind it. */
+  /**
+   * Reads the length prefix of a length-delimited field and returns the field's end position, which must not exceed
+   * `end`.
+   */
   endOfPart(end: number): number {
     const length = this.number();
     if (this.#at + length > end) this.giveUp();
     return this.#at + length;
   }
 
-  /** Call behind the last field: one that reached beyond the end of its message is not read here. */
+  /** Checks that the last field of a message ended exactly at `end`, and requests a fallback otherwise. */
   close(end: number): void {
     if (this.#at !== end) this.giveUp();
   }
 
-  /** A view of the message's bytes. */
+  /** Reads a bytes field as a view of the message, not a copy. */
   bytes(end: number): Uint8Array {
     const partEnd = this.endOfPart(end);
     const start = this.#at;
@@ -77,7 +83,7 @@ export class ProtoReader {
     return this.#bytes.subarray(start, partEnd);
   }
 
-  /** ASCII, up to 249 bytes. */
+  /** Reads an ASCII string of up to 249 bytes. */
   text(end: number): string {
     const partEnd = this.endOfPart(end);
     if (partEnd - this.#at > TOPIC_NAME_CHARACTERS_MAX) this.giveUp();

@@ -1,17 +1,20 @@
-/** The parts of protobuf's wire format that hand-made encoders of hot paths are built of. */
+/** Protobuf wire format primitives for the optimized encoders on hot paths. */
 
 import { invariant } from '../base/invariant.js';
 
-/** Bytes of an unsigned varint, not zigzag as Kafka's; up to 2^53 - 1. */
+/**
+ * Returns the encoded size of an unsigned varint up to 2^53 - 1. Unlike Kafka record varints, it is not
+ * zigzag-encoded.
+ */
 export function varintSize(value: number): number {
   let size = 1;
   for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) size += 1;
   return size;
 }
 
-/** Writes a safe integer from 0; returns the position behind it. */
+/** Writes a non-negative safe integer as a varint and returns the position after it. */
 export function writeVarint(bytes: Uint8Array, start: number, value: number): number {
-  invariant(Number.isSafeInteger(value) && value >= 0, 'a number on the wire is a safe integer from 0', {
+  invariant(Number.isSafeInteger(value) && value >= 0, 'a varint value must be a non-negative safe integer', {
     value,
   });
   let at = start;
@@ -21,7 +24,7 @@ export function writeVarint(bytes: Uint8Array, start: number, value: number): nu
   return at + 1;
 }
 
-/** Bytes of a number with a tag of one byte. Zero is not written (proto3). */
+/** Returns the encoded size of a varint field with a one-byte tag. proto3 omits a field whose value is zero. */
 export function numberFieldSize(value: number): number {
   return value === 0 ? 0 : 1 + varintSize(value);
 }
@@ -32,7 +35,7 @@ export function writeNumberField(bytes: Uint8Array, at: number, tag: number, val
   return writeVarint(bytes, at + 1, value);
 }
 
-/** Bytes of a text with a tag of one byte. An empty one is not written. */
+/** Returns the encoded size of a string field with a one-byte tag. proto3 omits an empty string. */
 export function textFieldSize(text: string): number {
   const size = Buffer.byteLength(text);
   return size === 0 ? 0 : 1 + varintSize(size) + size;
@@ -45,7 +48,7 @@ export function writeTextField(bytes: Buffer, at: number, tag: number, text: str
   return start + bytes.write(text, start);
 }
 
-/** The same memory as a Buffer, which grpc-js insists on. */
+/** Wraps the bytes in a Buffer without copying, because grpc-js requires a Buffer. */
 export function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

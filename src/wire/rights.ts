@@ -1,4 +1,4 @@
-/** The rights of users, by their names, as the protocol has them. */
+/** Maps permission names to the values of the protobuf `Right` enum. */
 
 import { Right } from '../../gen/bellwether/v1/user_service.js';
 
@@ -15,7 +15,7 @@ export type RightName = keyof typeof WIRE_RIGHTS;
 
 export const RIGHT_NAMES = Object.keys(WIRE_RIGHTS) as RightName[];
 
-/** Undefined for a right that this release does not know. */
+/** Returns the name of a protobuf permission value, or undefined if this release does not recognize it. */
 export function rightOf(wire: Right): RightName | undefined {
   return RIGHT_NAMES.find((name) => WIRE_RIGHTS[name] === wire);
 }

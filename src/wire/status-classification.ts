@@ -1,6 +1,6 @@
 /**
- * Judges gRPC statuses that no broker of ours explained: those that grpc-js makes itself when a dial,
- * a connection or a deadline fails, and those of proxies in between.
+ * Classifies gRPC statuses that have no Bellwether error details. grpc-js generates such statuses for connection
+ * failures and expired deadlines, and proxies can also return them.
  */
 import type { Metadata } from '@grpc/grpc-js';
 import { BellwetherError, type Reason } from '../errors/bellwether-error.js';
@@ -14,8 +14,8 @@ export interface PlainStatus {
 }
 
 /**
- * Beginnings of the details with which grpc-js 1.14 ends a call that it never sent: no subchannel was
- * ready (load-balancer-pick-first.ts), no address was found (resolver-dns.ts), the channel was closed
+ * Prefixes of the status details that grpc-js 1.14 reports for a call that was never sent: no subchannel was ready
+ * (load-balancer-pick-first.ts), name resolution failed (resolver-dns.ts), or the channel was closed
  * (internal-channel.ts).
  */
 const NEVER_SENT = [
@@ -25,31 +25,33 @@ const NEVER_SENT = [
 ] as const;
 
 /**
- * How grpc-js ends a call whose stream was refused (subchannel-call.ts): the broker takes no more requests on
- * that connection, because it stops or has too many. HTTP/2 promises that it has not looked at the request
- * (RFC 9113, sections 6.8 and 8.7).
+ * Status details that grpc-js reports for REFUSED_STREAM (subchannel-call.ts). The broker accepts no more requests
+ * on the connection because it is shutting down or has too many streams. HTTP/2 guarantees that the request was not
+ * processed (RFC 9113, sections 6.8 and 8.7).
  */
 const REFUSED = 'Stream refused by server';
 
-/** How grpc-js's client says that the request could not be encoded (client.ts): it was never sent. */
+/**
+ * Status details that grpc-js reports if a request could not be serialized (client.ts). The request was never sent.
+ */
 const NOT_SERIALIZED = 'Request message serialization failure';
 
 /**
- * How grpc-js ends a call for which the connection has no stream left: HTTP/2 counts 2^30 of them, and grpc-js keeps
- * the connection all the same (RFC 9113, section 5.1.1).
+ * Status details that grpc-js reports if a connection has run out of stream IDs. HTTP/2 allows 2^30 client streams
+ * per connection (RFC 9113, section 5.1.1), and grpc-js keeps using the connection after that.
  */
 const NO_STREAM_LEFT =
   'Received RST_STREAM with code 2 triggered by internal client error: No stream ID is available';
 
-/** How grpc-js says that a message is beyond the receive limit (stream-decoder.ts). */
+/** Status details that grpc-js reports if a message exceeds the receive size limit (stream-decoder.ts). */
 const MESSAGE_TOO_LARGE = 'Received message larger than max';
 
 /**
- * The error for a status without details. NOT_APPLIED only where the request certainly did not run;
- * whoever cannot be sure says UNKNOWN.
+ * Converts a gRPC status without Bellwether error details to a `BellwetherError`. The outcome is NOT_APPLIED only
+ * if the request definitely was not processed, and UNKNOWN otherwise.
  */
 export function classifyStatus(status: PlainStatus): BellwetherError {
-  // A dial that fails ends with an empty note of grpc-js's resolver.
+  // Remove the empty resolver note that grpc-js appends to connection errors.
   const text = status.details.replace(/\. Resolution note: *$/, '');
   const message = text === '' ? `gRPC status ${status.code}` : explained(status.code, text);
   return new BellwetherError(reasonOf(status), message, {
@@ -58,21 +60,27 @@ export function classifyStatus(status: PlainStatus): BellwetherError {
   });
 }
 
-/** The call was not sent, and no other one will be on its connection: a new one is needed. */
+/**
+ * Returns whether a call failed because its connection has run out of stream IDs. The call was not sent, and
+ * further calls need a new connection.
+ */
 export function isConnectionSpent({ reason, message }: BellwetherError): boolean {
   return reason === 'CONNECTION_FAILED' && message.includes(NO_STREAM_LEFT);
 }
 
-/** How OpenSSL says that it does not know who has signed a certificate. */
+/** Matches the OpenSSL errors for a certificate signed by an unknown CA. */
 const UNKNOWN_CA =
   /self.signed certificate|unable to verify the first certificate|unable to get local issuer/;
 
-/** The commonest slips: another CA, and a server that is there, but is not the one for clients. */
+/**
+ * Adds a hint to the error message for two common mistakes: using the wrong CA, and connecting to a server that is
+ * not a client listener.
+ */
 function explained(code: number, text: string): string {
   if (UNKNOWN_CA.test(text))
-    return `${text} (the CA that signed its certificate is not trusted here: compare the two ca.crt)`;
+    return `${text} (the server certificate is signed by an untrusted CA: check that both sides use the same ca.crt)`;
   if (code !== GRPC_CODE.UNIMPLEMENTED) return text;
-  return `no Bellwether broker serves clients there (is it a --peer-listen address?): ${text}`;
+  return `the address is not a Bellwether client listener (is it a --peer-listen address?): ${text}`;
 }
 
 function reasonOf(status: PlainStatus): Reason {
@@ -101,15 +109,19 @@ function reasonOf(status: PlainStatus): Reason {
 }
 
 /**
- * The same text comes from both ends. From the broker it is about the request, which was then never
- * looked at; made here it is about the answer, and the request has run.
+ * Classifies a RESOURCE_EXHAUSTED status. Both the client and the broker can report an oversized message with the
+ * same text. If the broker reports it, the request was too large and was not processed. If the local client reports
+ * it, the response was too large and the request was processed.
  */
 function exhausted(status: PlainStatus): Reason {
   if (!status.details.startsWith(MESSAGE_TOO_LARGE)) return 'CONNECTION_LOST';
   return madeHere(status, MESSAGE_TOO_LARGE) ? 'INTERNAL' : 'RECORD_BATCH_TOO_LARGE';
 }
 
-/** A status from the wire carries headers, at least its content type; one made here carries none. */
+/**
+ * Returns whether the local grpc-js client generated a status with the given prefix. A status from the network has
+ * at least a content-type header, whereas a local one has no headers.
+ */
 function madeHere(status: PlainStatus, beginning: string): boolean {
   return status.details.startsWith(beginning) && Object.keys(status.metadata.getMap()).length === 0;
 }

@@ -1,6 +1,6 @@
 /**
- * The bytes of `grpc-status-details-bin`: google.rpc.Status with ErrorInfo, LeaderHint and RetryInfo.
- * grpc-js neither writes nor reads them. Type URLs are mapped by hand.
+ * Encodes and decodes the `grpc-status-details-bin` trailer, a google.rpc.Status that contains ErrorInfo,
+ * LeaderHint and RetryInfo. grpc-js does not handle this trailer, so this module maps the type URLs itself.
  */
 import { LeaderHint } from '../../gen/bellwether/v1/error_details.js';
 import type { Any } from '../../gen/google/protobuf/any.js';
@@ -15,13 +15,16 @@ const ERROR_DOMAIN = 'bellwether';
 /** Key of ErrorInfo.metadata that holds the outcome. */
 const OUTCOME_KEY = 'outcome';
 
-/** Entries of ErrorInfo.metadata sent at most; with the next bound it keeps trailers at a few KiB. */
+/**
+ * Maximum number of ErrorInfo.metadata entries sent. Together with `METADATA_VALUE_CHARS_MAX`, it limits trailers
+ * to a few KiB.
+ */
 const METADATA_ENTRIES_MAX = 16;
 
-/** Characters of one value of ErrorInfo.metadata sent at most. */
+/** Maximum length of an ErrorInfo.metadata value, in characters. Longer values are truncated. */
 const METADATA_VALUE_CHARS_MAX = 256;
 
-/** Pause that RetryInfo asks for, in nanoseconds: 100 ms when a limit was hit, else 20 ms. */
+/** Retry delay sent in RetryInfo, in nanoseconds: 100 ms if a resource limit was reached, and 20 ms otherwise. */
 const RETRY_DELAY_NANOS = { limit: 100_000_000, other: 20_000_000 } as const;
 
 const TYPE_URL = {
@@ -30,21 +33,21 @@ const TYPE_URL = {
   leaderHint: 'type.googleapis.com/bellwether.v1.LeaderHint',
 } as const;
 
-/** What a peer said about an error. */
+/** Error details decoded from a broker's gRPC status. */
 export interface StatusDetails {
-  /** As sent; a newer broker may know reasons that this version does not. */
+  /** The error reason as received. A newer broker may send reasons that this version does not recognize. */
   readonly reason: string;
   readonly message: string;
   readonly metadata: Readonly<Record<string, string>>;
   readonly leaderHint: LeaderHintFields | undefined;
 }
 
-/** Encodes `error`; `text` becomes Status.message, which tools such as grpcurl print. */
+/** Serializes `error` as a google.rpc.Status. `text` becomes Status.message, which tools such as grpcurl print. */
 export function encodeStatusDetails(error: BellwetherError, text: string): Uint8Array {
   return Status.encode(statusOf(error, text)).finish();
 }
 
-/** `error` as google.rpc.Status, for where it is part of a message; `text` becomes its message. */
+/** Converts `error` to a google.rpc.Status that can be embedded in a response. `text` becomes Status.message. */
 export function statusOf(error: BellwetherError, text: string): Status {
   const details = [any(TYPE_URL.errorInfo, ErrorInfo.encode(errorInfo(error)).finish())];
   const hint = error.leaderHint;
@@ -57,16 +60,22 @@ export function statusOf(error: BellwetherError, text: string): Status {
   return { code: error.row.code, message: text, details };
 }
 
-/** Decodes what `encodeStatusDetails` made; undefined when the bytes are damaged or not of Bellwether. */
+/**
+ * Decodes the output of `encodeStatusDetails`. Returns undefined if the bytes are malformed or are not a Bellwether
+ * error.
+ */
 export function decodeStatusDetails(bytes: Uint8Array): StatusDetails | undefined {
   try {
     return detailsOf(Status.decode(bytes));
   } catch {
-    return undefined; // Bytes from outside: the caller falls back to the gRPC code.
+    return undefined; // Malformed input. The caller falls back to the gRPC status code.
   }
 }
 
-/** What `statusOf` put into a status; undefined when it is damaged or not of Bellwether. */
+/**
+ * Extracts the error details from a status created by `statusOf`. Returns undefined if they are malformed or are
+ * not a Bellwether error.
+ */
 export function detailsOf(status: Status): StatusDetails | undefined {
   try {
     const info = find(status, TYPE_URL.errorInfo, ErrorInfo);
@@ -79,7 +88,7 @@ export function detailsOf(status: Status): StatusDetails | undefined {
       leaderHint: find(status, TYPE_URL.leaderHint, LeaderHint),
     };
   } catch {
-    return undefined; // Bytes from outside: the caller falls back to the gRPC code.
+    return undefined; // Malformed input. The caller falls back to the gRPC status code.
   }
 }
 
@@ -91,7 +100,10 @@ function errorInfo(error: BellwetherError): ErrorInfo {
   return { reason: error.reason, domain: ERROR_DOMAIN, metadata };
 }
 
-/** Undefined unless the same request can succeed on its own after a pause. */
+/**
+ * Returns the retry delay for an error, or undefined if retrying the unchanged request after a delay cannot
+ * succeed.
+ */
 function retryDelayNanos(error: BellwetherError): number | undefined {
   if (!error.retryable) return undefined;
   if (error.row.code === GRPC_CODE.RESOURCE_EXHAUSTED) return RETRY_DELAY_NANOS.limit;

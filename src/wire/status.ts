@@ -1,6 +1,6 @@
 /**
- * Errors on the wire: BellwetherError -> gRPC status on the broker, and back in the client. What has
- * no details of ours is judged by status-classification.ts.
+ * Converts a `BellwetherError` to a gRPC status on the broker, and back to a `BellwetherError` in the client.
+ * Statuses without Bellwether error details are handled by status-classification.ts.
  */
 import { Metadata } from '@grpc/grpc-js';
 import type { Status } from '../../gen/google/rpc/status.js';
@@ -15,14 +15,14 @@ import {
   statusOf,
 } from './status-details.js';
 
-/** What a grpc-js server sends as the status of a call. */
+/** The status of a failed call, as sent by a grpc-js server. */
 export interface WireError {
   readonly code: number;
   readonly details: string;
   readonly metadata: Metadata;
 }
 
-/** What a grpc-js client reports as the status of a failed call. */
+/** The status of a failed call, as reported by a grpc-js client. */
 interface ReceivedError {
   readonly code: number;
   readonly details: string;
@@ -31,9 +31,13 @@ interface ReceivedError {
 
 const DETAILS_KEY = 'grpc-status-details-bin';
 
-/** Characters of an error's own message sent at most: headers are bounded. */
+/**
+ * Maximum length of an error message, in characters. Longer messages are truncated because HTTP/2 headers have a
+ * size limit.
+ */
 const MESSAGE_CHARS_MAX = 1024;
 
+/** Outcome sentences in status messages. Released SDKs match these exact strings. */
 const OUTCOME_TEXT: Readonly<Record<Outcome, string>> = {
   NOT_APPLIED: 'Not applied.',
   UNKNOWN: 'It is unknown whether it was applied.',
@@ -41,8 +45,8 @@ const OUTCOME_TEXT: Readonly<Record<Outcome, string>> = {
 };
 
 /**
- * The status that tells a client all about `error`: rich details for programs, and for people with
- * grpcurl a text that ends with the outcome and the next step, and plain trailers.
+ * Converts `error` to a gRPC status. The status has structured details for programs. For users of tools such as
+ * grpcurl, it also has plain-text trailers and a message that ends with the outcome and the recommended action.
  */
 export function toServiceError(error: BellwetherError): WireError {
   const details = textOf(error);
@@ -59,12 +63,12 @@ export function toServiceError(error: BellwetherError): WireError {
   return { code: error.row.code, details, metadata };
 }
 
-/** The status that tells a client all about `error` inside of a message: of one request of a stream. */
+/** Converts `error` to a status that is embedded in a stream response and applies to a single request. */
 export function toStatus(error: BellwetherError): Status {
   return statusOf(error, textOf(error));
 }
 
-/** What went wrong with one request of a stream, from what `toStatus` made. Never throws. */
+/** Converts an embedded status created by `toStatus` back to a `BellwetherError`. Never throws. */
 export function fromStatus(status: Status): BellwetherError {
   const details = detailsOf(status);
   if (details !== undefined) return asSent(details, status);
@@ -72,10 +76,10 @@ export function fromStatus(status: Status): BellwetherError {
 }
 
 /**
- * What went wrong with a call, from whatever grpc-js threw or passed to a callback. Never throws.
+ * Converts any error that grpc-js throws or passes to a callback to a `BellwetherError`. Never throws.
  *
- * An error that no broker explained is NOT_APPLIED only when grpc-js itself says that the request
- * never left this process.
+ * An error without Bellwether details has the outcome NOT_APPLIED only if its status shows that the request was not
+ * processed.
  */
 export function fromServiceError(error: unknown): BellwetherError {
   if (error instanceof BellwetherError) return error;
@@ -87,14 +91,17 @@ export function fromServiceError(error: unknown): BellwetherError {
   return explained(error) ?? classifyStatus(error);
 }
 
-/** The error as the broker described it; undefined when the status has no details of ours. */
+/**
+ * Returns the error that the broker encoded in the status, or undefined if the status has no Bellwether error
+ * details.
+ */
 function explained(error: ReceivedError): BellwetherError | undefined {
   const [bytes] = error.metadata.get(DETAILS_KEY);
   const details = typeof bytes === 'object' ? decodeStatusDetails(bytes) : undefined;
   return details && asSent(details, error);
 }
 
-/** The error that the details tell of. */
+/** Reconstructs a `BellwetherError` from decoded status details. */
 function asSent({ reason, message, metadata, leaderHint }: StatusDetails, cause: unknown): BellwetherError {
   if (isReason(reason)) {
     const plain = new BellwetherError(reason, message, { metadata, leaderHint, cause });
@@ -102,7 +109,7 @@ function asSent({ reason, message, metadata, leaderHint }: StatusDetails, cause:
     if (!message.endsWith(end)) return plain;
     return new BellwetherError(reason, message.slice(0, -end.length), { metadata, leaderHint, cause });
   }
-  // A newer broker's reason: nothing may be assumed about the outcome, and INTERNAL assumes nothing.
+  // The reason is from a newer broker, so its outcome is not known. Use INTERNAL, whose outcome is UNKNOWN.
   return new BellwetherError('INTERNAL', `${reason}: ${message}`, {
     metadata: { ...metadata, reason },
     leaderHint,
@@ -110,22 +117,27 @@ function asSent({ reason, message, metadata, leaderHint }: StatusDetails, cause:
   });
 }
 
-/** What a person reads: what happened, whether it was applied, and what to do next. */
+/** Returns the human-readable status message: the error message, the outcome and the recommended action. */
 function textOf(error: BellwetherError): string {
   return sendable(error.message).replace(/[.\s]+$/, '') + advice(error);
 }
 
-/** How the text of every error ends. The client takes it off again. */
+/**
+ * Returns the outcome and recommended action that are appended to every status message. Clients, including released
+ * SDKs, remove this suffix by exact match.
+ */
 function advice(error: BellwetherError): string {
   return `. ${OUTCOME_TEXT[error.outcome]} ${error.row.action}`;
 }
 
-/** Bounded, and without lone surrogates, on which grpc-js's encodeURI throws. */
+/** Truncates a message and replaces lone surrogates, which would make `encodeURI` throw in grpc-js. */
 function sendable(text: string): string {
   return text.slice(0, MESSAGE_CHARS_MAX).replace(/\p{Surrogate}/gu, '\ufffd');
 }
 
-/** What a plain metadata value may hold: printable ASCII. */
+/**
+ * Truncates a string and replaces characters other than printable ASCII, which gRPC metadata values do not allow.
+ */
 function headerText(text: string): string {
   return text.slice(0, MESSAGE_CHARS_MAX).replace(/[^ -~]/g, '?');
 }

@@ -1,10 +1,13 @@
-/** Decoders of what Node cannot decompress itself, in steps short enough for an event loop. */
+/**
+ * JavaScript decoders for the compression codecs that Node does not provide. They work in short steps to avoid
+ * blocking the event loop.
+ */
 
 import { createRequire } from 'node:module';
 import { Decompress } from 'fzstd';
 
 interface Lz4 {
-  /** Returns where the result ends in `target`. */
+  /** Decompresses one block and returns the end position of the output in `target`. */
   decompressBlock(
     source: Uint8Array,
     target: Uint8Array,
@@ -18,22 +21,28 @@ interface Snappy {
   uncompress(compressed: Buffer): Buffer;
 }
 
-// Neither has types.
+// lz4js and snappyjs have no type definitions.
 const load = createRequire(import.meta.url);
 const lz4 = load('lz4js') as Lz4;
 const snappy = load('snappyjs') as Snappy;
 
-/** The error of node:zlib for the same. */
+/** The error code that node:zlib uses if the output exceeds the size limit. */
 const TOO_LARGE = 'ERR_BUFFER_TOO_LARGE';
 
-/** Gives the bytes in pieces. `bytesMax` is what they may come to; a piece that begins beyond it need not be right. */
+/**
+ * An incremental decoder that yields decompressed chunks. `bytesMax` is the maximum output size. A chunk that
+ * starts beyond that limit may be incorrect.
+ */
 export type Steps = (bytes: Uint8Array, bytesMax: number) => Generator<Uint8Array, void>;
 
 export function tooLarge(): Error {
-  return Object.assign(new RangeError('the bytes come to more than allowed'), { code: TOO_LARGE });
+  return Object.assign(new RangeError('decompressed size exceeds the limit'), { code: TOO_LARGE });
 }
 
-/** How Java's snappy library begins: magic, version, and the oldest compatible one; then blocks with their sizes. */
+/**
+ * Magic bytes of the snappy-java (xerial) format. They are followed by the version, the minimum compatible version
+ * and length-prefixed blocks.
+ */
 const XERIAL_MAGIC = Buffer.from('82534e4150505900', 'hex');
 const XERIAL_HEADER_BYTES = 16;
 
@@ -53,7 +62,7 @@ export const snappySteps: Steps = function* (bytes, bytesMax) {
   }
 };
 
-/** Snappy says first how long the result is. */
+/** Decompresses a raw snappy block, after checking the uncompressed length in its header against `bytesMax`. */
 function uncompressed(block: Buffer, bytesMax: number): Uint8Array {
   let size = 0;
   for (let i = 0; i < 5; i++) {
@@ -67,17 +76,20 @@ function uncompressed(block: Buffer, bytesMax: number): Uint8Array {
 
 const LZ4_MAGIC = 0x184d2204;
 const LZ4_FLAG = { DICTIONARY: 0x01, CONTENT_SIZE: 0x08, BLOCK_CHECKSUM: 0x10 } as const;
-/** Set in the size of a block that is stored as it is. */
+/** Flag in the LZ4 block size field that marks an uncompressed block. */
 const LZ4_STORED = 0x80000000;
-/** How far back a block may refer to those before it. */
+/** Maximum distance of a back-reference to earlier LZ4 blocks, in bytes. */
 const LZ4_WINDOW_BYTES = 65_536;
 
-/** One frame: a header of 7 bytes or more, blocks, each behind its size, and a size of 0. */
+/**
+ * Decodes one LZ4 frame, which consists of a header of at least 7 bytes, length-prefixed blocks and a zero length
+ * as the end mark.
+ */
 export const lz4Steps: Steps = function* (bytes, bytesMax) {
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  if (view.readUInt32LE(0) !== LZ4_MAGIC) throw new Error('no LZ4 frame');
+  if (view.readUInt32LE(0) !== LZ4_MAGIC) throw new Error('invalid LZ4 frame magic number');
   const flags = view.readUInt8(4);
-  if ((flags & LZ4_FLAG.DICTIONARY) !== 0) throw new Error('the LZ4 frame needs a dictionary');
+  if ((flags & LZ4_FLAG.DICTIONARY) !== 0) throw new Error('LZ4 frames with a dictionary are not supported');
   const blockBytesMax = 2 ** (8 + 2 * ((view.readUInt8(5) >> 4) & 0x07));
   const checksumBytes = (flags & LZ4_FLAG.BLOCK_CHECKSUM) === 0 ? 0 : 4;
   let window = Buffer.alloc(0);
@@ -88,7 +100,7 @@ export const lz4Steps: Steps = function* (bytes, bytesMax) {
     const size = field % LZ4_STORED;
     const start = at + 4;
     at = start + size + checksumBytes;
-    if (at > view.length) throw new Error('the LZ4 frame ends too early');
+    if (at > view.length) throw new Error('LZ4 frame is truncated');
     if (doneBytes > bytesMax) throw tooLarge();
     const target = Buffer.alloc(window.length + blockBytesMax);
     target.set(window);
@@ -96,7 +108,8 @@ export const lz4Steps: Steps = function* (bytes, bytesMax) {
       field === size
         ? lz4.decompressBlock(view, target, start, size, window.length)
         : window.length + view.copy(target, window.length, start, start + size);
-    if (end > target.length) throw new Error('a block of the LZ4 frame is larger than it says');
+    if (end > target.length)
+      throw new Error('LZ4 block exceeds the maximum block size declared in the frame header');
     const block = target.subarray(window.length, end);
     doneBytes += block.length;
     window = target.subarray(Math.max(0, end - LZ4_WINDOW_BYTES), end);
@@ -104,11 +117,11 @@ export const lz4Steps: Steps = function* (bytes, bytesMax) {
   }
 };
 
-/** Compressed bytes that are taken in one step. */
+/** Number of compressed bytes that the zstd decoder processes per step. */
 const ZSTD_STEP_BYTES = 16_384;
 
 export const zstdSteps: Steps = function* (bytes, bytesMax) {
-  if (bytes.length === 0) throw new Error('no zstd frame');
+  if (bytes.length === 0) throw new Error('zstd input is empty');
   const made: Uint8Array[] = [];
   let doneBytes = 0;
   const decoder = new Decompress((piece) => {

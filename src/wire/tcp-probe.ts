@@ -1,6 +1,6 @@
 /**
- * Whether a process listens at an address, found out by a bare TCP connection: a kernel refuses one within
- * a fraction of a millisecond when the process is gone, and takes it when it lives.
+ * Checks whether a process is listening on an address by opening a TCP connection. The kernel accepts the
+ * connection if the process is alive, and refuses it in under a millisecond if the process has exited.
  */
 
 import { connect } from 'node:net';
@@ -9,10 +9,11 @@ import { socketAddress } from '../base/config.js';
 export type ProbeResult = 'refused' | 'answered' | 'silent';
 
 /**
- * Tries once. `told` hears of it exactly once, unless the returned function was called before.
+ * Makes one connection attempt and calls `onResult` exactly once. Returns a function that cancels the probe, after
+ * which `onResult` is not called.
  *
- * @param address HOST:PORT; an IPv6 host in brackets.
- * @param timeoutMs After this long without a word the address counts as silent.
+ * @param address HOST:PORT, with an IPv6 host in brackets.
+ * @param timeoutMs Time without a response after which the result is 'silent'.
  */
 export function probe(address: string, timeoutMs: number, told: (result: ProbeResult) => void): () => void {
   const socket = connect(socketAddress(address));
@@ -27,7 +28,8 @@ export function probe(address: string, timeoutMs: number, told: (result: ProbeRe
     end();
     told(result);
   };
-  // What came while this process was held up is heard first.
+  // Defer the timeout with setImmediate, so that socket events that arrived while the event loop was blocked are
+  // handled first.
   const timer = setTimeout(() => setImmediate(tell, 'silent'), timeoutMs).unref();
   socket.on('connect', () => {
     tell('answered');

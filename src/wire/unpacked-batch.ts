@@ -1,13 +1,16 @@
-/** Record batches for readers that may not know how they are compressed. */
+/** Decompresses record batches for clients that may not support their compression codec. */
 
 import { BATCH_ATTRIBUTE, BATCH_FIELD, BATCH_HEADER_BYTES, viewOf } from '../records/batch-header.js';
 import { withRecords } from '../records/remaining-records.js';
 import { CODEC, type Codec, codecOf, DECOMPRESSED_BYTES_MAX } from './codecs.js';
 
-/** The last batch, for as long as nobody needs its memory: a reader that reads a large one in parts comes back for it at once. */
+/**
+ * Weakly referenced cache of the last decompressed batch. A client that reads a large batch in several fetches
+ * requests the same batch again immediately.
+ */
 let last: WeakRef<{ readonly packed: Uint8Array; readonly unpacked: Uint8Array }> | undefined;
 
-/** The same records in a batch that is not compressed. Not to be written to. */
+/** Returns an uncompressed batch with the same records. The result may be cached and must not be modified. */
 export function unpackedBatch(batch: Uint8Array): Uint8Array {
   const codec = codecOf(compressionOf(batch));
   if (codec === undefined) return batch;
@@ -24,7 +27,10 @@ function unpack(batch: Uint8Array, codec: Codec): Uint8Array {
   return withRecords(batch, records, { compression: 0 });
 }
 
-/** For readers that know what the first release writes, gzip and zstd; snappy and LZ4 come from Kafka's clients. */
+/**
+ * Decompresses snappy and LZ4 batches, which only Kafka clients produce, for clients that support only the codecs
+ * of the first release (gzip and zstd). Returns other batches unchanged.
+ */
 export function readableBatch(batch: Uint8Array): Uint8Array {
   const compression = compressionOf(batch);
   return compression === CODEC.snappy || compression === CODEC.lz4 ? unpackedBatch(batch) : batch;

@@ -245,7 +245,7 @@ it('transactions are refused at once, and in words', async () => {
   const client = await open();
   const refused = await client.ask(FIND_COORDINATOR, 2, { key: 'payments', keyType: 1, coordinatorKeys: [] });
   // librdkafka gives up by no other code.
-  expect(refused).toMatchObject({ errorCode: 53, errorMessage: 'there are no transactions' });
+  expect(refused).toMatchObject({ errorCode: 53, errorMessage: 'transactions are not supported' });
 });
 
 describe('what is no request', () => {

@@ -183,7 +183,7 @@ describe('close', () => {
       throw new Error('stuck');
     });
     await server.close(LONG_MS);
-    expect(warnings).toEqual(['a stream did not end in order: Error: stuck']);
+    expect(warnings).toEqual(['failed to close a stream during shutdown: Error: stuck']);
   });
 
   it('does the work once, however often it is called', async () => {

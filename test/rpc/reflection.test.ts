@@ -17,7 +17,7 @@ import {
   type PartitionServiceServer,
 } from '../../gen/bellwether/v1/partition_service.js';
 import { BellwetherError } from '../../src/errors/bellwether-error.js';
-import { adaptUnary } from '../../src/rpc/adapt.js';
+import { type AdapterOptions, adaptUnary } from '../../src/rpc/adapt.js';
 import { createGrpcServer, type GrpcServer } from '../../src/rpc/grpc-server.js';
 import { addHealthService, PUBLIC_SERVICES } from '../../src/rpc/health.js';
 import { addReflectionService, publicDescriptors } from '../../src/rpc/reflection.js';
@@ -39,7 +39,7 @@ let address: string;
 
 beforeAll(async () => {
   server = createGrpcServer({ onWarning: expect.fail });
-  const options = { onDefect: (error: unknown) => expect.fail(String(error)) };
+  const options: AdapterOptions = { onDefect: (error: unknown) => expect.fail(String(error)) };
   server.addService<PartitionServiceServer>(PartitionServiceService, {
     partitionLeader: adaptUnary(async (request: PartitionLeaderRequest) => {
       if (request.topic === 'orders') return Promise.resolve(LEADER);

@@ -2,10 +2,10 @@ import { API_VERSIONS } from '../protocol/apis.js';
 import { KAFKA_ERROR } from '../protocol/error-codes.js';
 import { serve, type Served } from './handler.js';
 
-/** As Kafka has it, the name and version of a client's software. */
+/** Pattern that Kafka requires of a client's software name and software version. */
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 
-/** What is served, and in which versions. */
+/** Creates the ApiVersions handler, which lists the supported APIs and their version ranges. */
 export function apiVersions(served: () => readonly Served[]): Served {
   return serve(API_VERSIONS, ({ clientSoftwareName: name, clientSoftwareVersion }, context) => {
     const apiKeys = served().map(({ api: { key, versions } }) => ({

@@ -24,7 +24,10 @@ export const describeCluster = serve(DESCRIBE_CLUSTER, async (_, { service, call
   };
 });
 
-/** Of the partitions that this broker leads: so the sizes of all brokers add up to that of all records. */
+/**
+ * Handles DescribeLogDirs. Reports only the partitions that this broker leads, so the sum over all brokers counts
+ * each partition once.
+ */
 export const describeLogDirs = serve(DESCRIBE_LOG_DIRS, async ({ topics: wanted }, { service, caller }) => {
   const known = await service.lookUpTopics(caller, {}, CALL).catch(() => []);
   const names = known.flatMap((each) => (each instanceof BellwetherError ? [] : [each.topic]));
@@ -51,9 +54,13 @@ export const describeLogDirs = serve(DESCRIBE_LOG_DIRS, async ({ topics: wanted 
   };
 });
 
-/** Users have grants, which are no lists as Kafka's tools know them; that there are none they understand. */
+/**
+ * Handles DescribeAcls. Bellwether grants do not map to Kafka ACLs, so the response is SECURITY_DISABLED, which
+ * Kafka tools can handle.
+ */
 export const describeAcls = serve(DESCRIBE_ACLS, () => ({
   errorCode: KAFKA_ERROR.SECURITY_DISABLED,
-  errorMessage: 'rights are told and changed by `bellwether grants`, `grant` and `revoke`',
+  errorMessage:
+    'Kafka ACLs are not supported: manage permissions with `bellwether grants`, `grant` and `revoke`',
   resources: [],
 }));

@@ -21,7 +21,7 @@ const RESOURCE = { TOPIC: 2, BROKER: 4 } as const;
 const OPERATION = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;
 const OPERATIONS: readonly number[] = Object.values(OPERATION);
 
-/** What tools look for at a broker. */
+/** Returns the read-only broker configs that Kafka tools commonly request. */
 async function brokerSettings({ service, caller }: RequestContext): Promise<DescribedSetting[]> {
   const { defaultPartitions } = await service.describeMembers(caller, {}, CALL);
   return [
@@ -36,7 +36,9 @@ interface Resource {
   readonly resourceName: string;
 }
 
-/** Answers for each resource, with the error of `act` where there is one. */
+/**
+ * Runs `act` for each resource and returns one result per resource, with an error code and message if `act` failed.
+ */
 async function each<R extends Resource, T extends object>(
   resources: readonly R[],
   act: (resource: R) => Promise<T>,
@@ -58,7 +60,7 @@ async function each<R extends Resource, T extends object>(
 
 function checkTopic({ resourceType }: Resource): void {
   if (resourceType === RESOURCE.TOPIC) return;
-  throw new BellwetherError('INVALID_REQUEST', 'only the settings of topics can be changed');
+  throw new BellwetherError('INVALID_REQUEST', 'only topic configs can be altered');
 }
 
 export const describeConfigs = serve(DESCRIBE_CONFIGS, async ({ resources }, context) => ({
@@ -77,7 +79,7 @@ export const describeConfigs = serve(DESCRIBE_CONFIGS, async ({ resources }, con
   ),
 }));
 
-/** What is not named gets its default back. */
+/** Handles AlterConfigs. Configs that the request omits are reset to their defaults. */
 export const alterConfigs = serve(ALTER_CONFIGS, async ({ resources, validateOnly }, context) => ({
   responses: await each(
     resources,
@@ -101,7 +103,10 @@ export const incrementalAlterConfigs = serve(
         checkTopic(resource);
         const topic = resource.resourceName;
         if (configs.some(({ configOperation }) => !OPERATIONS.includes(configOperation))) {
-          throw new BellwetherError('INVALID_REQUEST', 'an operation on a setting is not known');
+          throw new BellwetherError(
+            'INVALID_REQUEST',
+            'unknown config operation: must be SET, DELETE, APPEND or SUBTRACT',
+          );
         }
         const of = (operation: number) =>
           configs.filter(({ configOperation }) => configOperation === operation);

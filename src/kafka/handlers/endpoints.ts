@@ -1,4 +1,4 @@
-/** Brokers as Kafka's clients know them: a number, and an address of their own. */
+/** Maps brokers to the node IDs and advertised addresses that Kafka clients use. */
 
 import { socketAddress } from '../../base/config.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
@@ -12,16 +12,19 @@ export interface Endpoint {
   readonly rack?: string | undefined;
 }
 
-/** Stands for a broker that is not known. */
+/** Node ID that represents an unknown broker. */
 export const NO_BROKER = -1;
 
 /**
- * How long a broker that has failed is still named. While librdkafka forgets a broker it takes note of no new leader for its
- * partitions, and asks again after a second.
+ * How long an unresponsive broker remains in metadata responses. While librdkafka is removing a broker, it ignores
+ * new leaders for that broker's partitions and refreshes its metadata only a second later.
  */
 const NAMED_SILENT_MS_MAX = 10_000;
 
-/** By name: those that are alive, or were just now, and listen for Kafka's clients. */
+/**
+ * Returns, by broker ID, the endpoints of the brokers that have a Kafka listener and are alive or failed only
+ * recently.
+ */
 export function endpointsOf(brokers: readonly KnownBroker[]): ReadonlyMap<string, Endpoint> {
   const reached = brokers.filter(
     ({ silentMs, kafkaAddress }) => silentMs <= NAMED_SILENT_MS_MAX && kafkaAddress !== '',
@@ -34,18 +37,21 @@ export function endpointsOf(brokers: readonly KnownBroker[]): ReadonlyMap<string
   );
 }
 
-/** The name of each broker by its number; one that nobody has is no broker's name either. */
+/**
+ * Returns a function that maps a Kafka node ID to a broker ID. An unknown node ID is converted to a string, so that
+ * later validation rejects it as an unknown broker.
+ */
 export async function brokerNames({ service, caller }: RequestContext): Promise<(number: number) => string> {
   const { brokers } = await service.describeMembers(caller, {}, { timeoutMs: Infinity });
   const names = new Map(brokers.map(({ id, number }) => [number, id]));
   return (number) => names.get(number) ?? String(number);
 }
 
-/** Where a partition is led now, for whoever asked another broker (KIP-951). */
+/** Current partition leaders, for the response to a client that sent its request to a non-leader (KIP-951). */
 export interface LeaderHints {
-  /** The leader that an error names; undefined where it names none. */
+  /** Returns the leader hint for an error, or undefined if the error has none. */
   of(error: BellwetherError): { readonly leaderId: number; readonly leaderEpoch: number } | undefined;
-  /** Addresses of those that were named. */
+  /** Endpoints of the hinted leaders. */
   readonly endpoints: readonly Endpoint[] | undefined;
 }
 
@@ -70,8 +76,11 @@ export async function leaderHints(
 }
 
 /**
- * Before its version 2 @platformatic/kafka takes an answer with a hint for a broken one, and sends all of the request again. It says
- * what it is on its first connection alone; other clients that know hints do so on each.
+ * Returns whether it is safe to send leader hints to a client.
+ *
+ * Before version 2, `@platformatic/kafka` treats a response with a hint as malformed and retries the whole request.
+ * It reports its software name only on its first connection, whereas other clients that support hints report theirs
+ * on every connection. Unidentified clients therefore get no hints.
  */
 function readsHints({ name, version }: ClientSoftware): boolean {
   return name !== '' && (name !== 'platformatic-kafka' || Number.parseInt(version, 10) >= 2);

@@ -5,15 +5,19 @@ import { leaderHints, NO_BROKER } from './endpoints.js';
 import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { serve } from './handler.js';
 
-/** Bytes of records in one answer, whatever the client allows; a larger first batch comes all the same. */
+/**
+ * Maximum record bytes in a Fetch response, regardless of the client's limit. The first batch is returned even if
+ * it is larger.
+ */
 const ANSWER_BYTES_MAX = 8_388_608;
 const NO_OFFSET = -1;
-/** "The request names no term." */
+/** Value of `currentLeaderEpoch` when the client does not specify a leader epoch. */
 const NO_TERM = -1;
 
 /**
- * Reads from the partitions that this broker leads. Sessions are never begun, so that each request names all of its
- * partitions; a reader that comes with one is told to begin anew.
+ * Handles Fetch for the partitions that this broker leads. Incremental fetch sessions are not supported, so every
+ * request lists all of its partitions. A request with a session ID fails with FETCH_SESSION_ID_NOT_FOUND, which
+ * makes the client send a full fetch request.
  */
 export const fetch = serve(FETCH, async (request, context) => {
   const { service, caller, hurried: signal, onDelivered } = context;
@@ -57,11 +61,12 @@ export const fetch = serve(FETCH, async (request, context) => {
   };
 });
 
-/** Longest wait for records, whatever the client allows. */
+/** Maximum time that a fetch waits for records, regardless of the client's `fetch.max.wait.ms`. */
 const WAIT_MS_MAX = 10_000;
 /**
- * The same for clients that do not name their software. kafkajs is one: it asks for 5 s, and hears of a rebalance of its group only
- * between two fetches. Others, as node-rdkafka, count on the wait that they ask for.
+ * Maximum fetch wait for clients that do not report their software name, such as kafkajs. kafkajs requests a 5 s
+ * wait and notices a group rebalance only between fetches. Other clients, such as node-rdkafka, rely on the wait
+ * time that they request.
  */
 const UNNAMED_WAIT_MS_MAX = 500;
 const TIMEOUT_MS = 30_000;
@@ -78,7 +83,7 @@ function fetched(outcome: FetchOutcome | undefined) {
     };
   }
   const { batches, highWatermark, logStartOffset } = outcome;
-  // There are no transactions: all that is committed is stable.
+  // Transactions are not supported, so the last stable offset equals the high watermark.
   const offsets = { highWatermark, lastStableOffset: highWatermark, logStartOffset };
   return { errorCode: KAFKA_ERROR.NONE, ...offsets, records: batches };
 }

@@ -5,13 +5,21 @@ import { codeOf, codeOfRefusal, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { FIND_COORDINATOR, HEARTBEAT, JOIN_GROUP, LEAVE_GROUP, SYNC_GROUP } from '../protocol/group-apis.js';
 import { type RequestContext, serve } from './handler.js';
 
-/** Waits of members end by the group's own rules. */
+/**
+ * Call options for membership requests. They need no timeout because the group's session and rebalance timeouts
+ * apply.
+ */
 const MEMBERSHIP = { timeoutMs: Infinity };
-/** How long the first group may wait for the topic that keeps the generations. */
+/**
+ * Maximum time that FindCoordinator waits for `__consumer_offsets`, which is created when the first group needs it.
+ */
 const FIND_MS_MAX = 5_000;
-/** From this version of JoinGroup on a client may be told to come again with a name (KIP-394). */
+/** First JoinGroup version in which the broker can respond with MEMBER_ID_REQUIRED (KIP-394). */
 const NAMED_SINCE = 4;
-/** From this one on it understands that the assignment before is kept (KIP-814). */
+/**
+ * First JoinGroup version that supports `skipAssignment`, which tells the group leader to keep the existing
+ * assignment (KIP-814).
+ */
 const KEEPS_SINCE = 9;
 const TRANSACTIONS = 1;
 
@@ -31,11 +39,12 @@ const NOBODY = { errorCode: KAFKA_ERROR.COORDINATOR_NOT_AVAILABLE, nodeId: NO_BR
 async function coordinatorOf(group: string, isTransaction: boolean, context: RequestContext) {
   const { service, caller, connection } = context;
   if (isTransaction) {
-    // By any other code librdkafka asks again until its time is up, and does not say why. Java's client tells the text.
+    // With any code other than TRANSACTIONAL_ID_AUTHORIZATION_FAILED, librdkafka retries until it times out and
+    // does not report the cause. The Java client shows the error message of INVALID_REQUEST.
     const isJava = connection.software.name === 'apache-kafka-java';
     const { INVALID_REQUEST, TRANSACTIONAL_ID_AUTHORIZATION_FAILED } = KAFKA_ERROR;
     const errorCode = isJava ? INVALID_REQUEST : TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
-    return { ...NOBODY, errorCode, errorMessage: 'there are no transactions' };
+    return { ...NOBODY, errorCode, errorMessage: 'transactions are not supported' };
   }
   try {
     const leader = await service.findCoordinator(caller, { group }, { timeoutMs: FIND_MS_MAX });
@@ -118,7 +127,8 @@ export const leaveGroup = serve(LEAVE_GROUP, async (request, { service, caller, 
   const left = await orRefusal(service.leaveGroup(caller, { group: request.groupId, members }, MEMBERSHIP));
   const codes = leaving.map(({ memberId }, i) => {
     const refusal = isRefusal(left) ? left : left[i];
-    // Where the group is now this member has not joined. Told of another coordinator, kafkajs would end its process.
+    // If the coordinator has moved, the member has not joined the new one, so report success. kafkajs would crash
+    // its process on NOT_COORDINATOR.
     const isGone = refusal === undefined || (refusal.refusal === 'notCoordinator' && memberId !== '');
     return isGone ? KAFKA_ERROR.NONE : codeOfRefusal(refusal);
   });
@@ -151,7 +161,10 @@ const REFUSALS: Partial<Record<Reason, Refusal['refusal']>> = {
   UNAUTHENTICATED: 'denied',
 };
 
-/** A broker that stops, or has failed, coordinates nothing. */
+/**
+ * Awaits a coordinator call and converts a thrown `BellwetherError` to a group error. Unlisted reasons, such as a
+ * broker failure or shutdown, become NOT_COORDINATOR.
+ */
 export async function orRefusal<T>(outcome: Promise<T>): Promise<T | Refusal> {
   try {
     return await outcome;

@@ -64,7 +64,10 @@ interface WantedTopic {
   readonly partitionIndexes: readonly number[];
 }
 
-/** What was asked for and is not there has no offset, and no error: Kafka Streams ends by one. */
+/**
+ * Returns a group's committed offsets. A requested partition that does not exist gets offset -1 and no error code,
+ * because Kafka Streams treats such an error as fatal.
+ */
 async function offsetsOf(
   group: string,
   topics: readonly WantedTopic[] | undefined,

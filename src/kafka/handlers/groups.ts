@@ -8,10 +8,13 @@ import { serve } from './handler.js';
 import { orRefusal } from './group-members.js';
 
 const CALL = { timeoutMs: LIMITS.defaultTimeoutMs };
-/** Kafka's name for groups like these. */
+/** Kafka's group type for groups that use the JoinGroup and SyncGroup protocol. */
 const TYPE = 'classic';
 
-/** Of each group its coordinator tells, so that clients which ask every broker hear of it once. */
+/**
+ * Handles ListGroups. Each broker lists only the groups that it coordinates, so a client that queries all brokers
+ * sees each group once.
+ */
 export const listGroups = serve(LIST_GROUPS, async ({ statesFilter, typesFilter }, { service, caller }) => {
   const isWanted = (value: string, filter: readonly string[]): boolean =>
     filter.length === 0 || filter.some((each) => each.toLowerCase() === value.toLowerCase());
@@ -69,7 +72,10 @@ export const deleteGroups = serve(DELETE_GROUPS, async ({ groupsNames }, { servi
   ),
 }));
 
-/** What a group without members has committed in some partitions. */
+/**
+ * Handles OffsetDelete, which deletes a group's committed offsets for the given partitions. The group must be
+ * empty.
+ */
 export const offsetDelete = serve(OFFSET_DELETE, async ({ groupId: group, topics }, { service, caller }) => {
   const partitions = topics.flatMap(({ name: topic, partitions: of }) =>
     of.map(({ partitionIndex: partition }) => ({ topic, partition })),

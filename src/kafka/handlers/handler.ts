@@ -1,4 +1,4 @@
-/** What every handler of a request gets, and gives. */
+/** Types shared by all Kafka request handlers. */
 
 import type { Login } from '../../service/auth/login.js';
 import type { Caller } from '../../service/call/operation.js';
@@ -6,28 +6,28 @@ import type { Service } from '../../service/service.js';
 import type { ConnectionWrites } from '../net/connection-writes.js';
 import type { Api, Shape, ValueOf } from '../protocol/schema.js';
 
-/** What a client has said of itself. */
+/** The software name and version that a client reported in its ApiVersions request. */
 export interface ClientSoftware {
   readonly name: string;
   readonly version: string;
 }
 
-/** The connection that requests come by. */
+/** Per-connection state that is available to request handlers. */
 export interface ClientConnection {
   readonly service: Service;
-  /** Another one after a login. */
+  /** Identity of the client. Replaced after successful SASL authentication. */
   caller: Caller;
-  /** A login that has begun. */
+  /** The SASL exchange in progress, if any. */
   login: Login | undefined;
-  /** The next frame is a message of the login, and nothing else. */
+  /** Whether the next frame is a raw SASL token without a Kafka request header (SaslHandshake v0). */
   sendsBareTokens: boolean;
-  /** Nobody between the client and this broker can read what is sent. */
+  /** Whether the connection is protected from eavesdropping, because it uses TLS or a loopback address. */
   readonly isPrivate: boolean;
   readonly writes: ConnectionWrites;
   software: ClientSoftware;
-  /** From when on its questions for leaders may wait for elections again, by performance.now. */
+  /** Earliest time, from `performance.now()`, at which a Metadata request may wait for a leader election again. */
   leaderWaitFromMs: number;
-  /** To be closed once everything is answered. */
+  /** Closes the connection after all pending responses have been sent. */
   end(): void;
   onClosed(listener: () => void): void;
 }
@@ -35,23 +35,29 @@ export interface ClientConnection {
 export interface RequestContext extends Pick<ClientConnection, 'service' | 'caller'> {
   readonly connection: ClientConnection;
   readonly version: number;
-  /** What the client calls itself. */
+  /** The `client.id` from the request header. */
   readonly clientId: string;
-  /** Aborted when the connection is gone. */
+  /** Aborted when the connection closes. */
   readonly signal: AbortSignal;
-  /** The same; and when another request waits for this one to end. */
+  /** Aborted when the connection closes or when a later request is blocked by this one. Ends a long poll early. */
   readonly hurried: AbortSignal;
-  /** Sets the one function that is called once the answer has left this process, or cannot any more. */
+  /**
+   * Sets the single listener that is called when the response has been written to the socket or can no longer be
+   * sent.
+   */
   readonly onDelivered: (listener: () => void) => void;
 }
 
-/** Resolves with the answer; with undefined where there is to be none. When it rejects the connection is closed. */
+/**
+ * Handles one request. Resolves with the response, or with undefined if no response must be sent. If the promise
+ * rejects, the connection is closed.
+ */
 export type Handler<Request extends Shape, Response extends Shape> = (
   request: ValueOf<Request>,
   context: RequestContext,
 ) => Promise<ValueOf<Response> | undefined> | ValueOf<Response>;
 
-/** An API with what answers it. */
+/** A Kafka API definition and its request handler. */
 export interface Served<Request extends Shape = Shape, Response extends Shape = Shape> {
   readonly api: Api<Request, Response>;
   readonly handle: Handler<Request, Response>;

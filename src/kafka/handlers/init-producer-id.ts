@@ -7,8 +7,9 @@ const TIMEOUT_MS = 5_000;
 const NONE = { producerId: -1, producerEpoch: -1 };
 
 /**
- * Names an idempotent producer. One that has a name and asks for another epoch gets another name: its batches before are not
- * taken for new ones then, either. There are no transactions.
+ * Handles InitProducerId by allocating a producer ID for an idempotent producer. A producer that requests an epoch
+ * bump gets a new producer ID instead, which also keeps its earlier batches distinct from new ones. Transactional
+ * IDs are rejected because transactions are not supported.
  */
 export const initProducerId = serve(INIT_PRODUCER_ID, async ({ transactionalId }, { service, caller }) => {
   if (transactionalId !== undefined) return { errorCode: KAFKA_ERROR.INVALID_REQUEST, ...NONE };

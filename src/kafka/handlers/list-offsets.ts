@@ -4,7 +4,7 @@ import { LIST_OFFSETS } from '../protocol/apis.js';
 import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { type RequestContext, serve } from './handler.js';
 
-/** Longest wait for a quorum that confirms who leads. */
+/** Maximum time to wait for a quorum to confirm this broker's leadership. */
 const TIMEOUT_MS = 5_000;
 const NONE = -1;
 
@@ -14,7 +14,10 @@ const POSITIONS: Readonly<Record<number, OffsetPosition>> = {
   [-3]: 'youngest',
 };
 
-/** Where partitions begin and end, and from which record on they are as young as a time. */
+/**
+ * Handles ListOffsets. Returns a partition's earliest offset, its latest offset, the offset of the record with the
+ * largest timestamp, or the first offset at or after a given timestamp.
+ */
 export const listOffsets = serve(LIST_OFFSETS, async ({ topics }, context) => ({
   topics: await Promise.all(
     topics.map(async ({ name, partitions }) => ({
@@ -45,7 +48,8 @@ async function listed(
     );
     const isTimed = typeof at === 'object' || at === 'youngest';
     if (isTimed && found.timestampMs === undefined) return { errorCode: KAFKA_ERROR.NONE, ...none };
-    // Of a batch that is compressed in a way unknown here only the time of its first record is known.
+    // If a batch uses an unsupported compression codec, only its first timestamp is known. Never report a timestamp
+    // earlier than the requested one.
     const leastMs = typeof at === 'object' ? at.timestampMs : NONE;
     const timestamp = Math.max(found.timestampMs ?? NONE, leastMs);
     return { errorCode: KAFKA_ERROR.NONE, timestamp, offset: found.offset, leaderEpoch: found.term };

@@ -5,13 +5,13 @@ import { type ClientConnection, serve } from './handler.js';
 import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../protocol/login-apis.js';
 
 const CALL = { timeoutMs: Infinity };
-/** Whoever guesses waits for this long each time. */
+/** Delay before responding to a failed authentication, to slow down brute-force attacks. */
 const FAILED_LOGIN_MS = 300;
 const NOTHING = new Uint8Array();
 
 export const saslHandshake = serve(SASL_HANDSHAKE, async ({ mechanism }, context) => {
   const { connection, service, caller, version } = context;
-  // With this one the token itself is sent.
+  // PLAIN sends the token in cleartext, so it is offered only on TLS and loopback connections.
   const mechanisms = MECHANISMS.filter((each) => each !== 'PLAIN' || connection.isPrivate);
   const chosen = mechanisms.find((each) => each === mechanism);
   if (chosen === undefined) {
@@ -27,7 +27,7 @@ export const saslAuthenticate = serve(SASL_AUTHENTICATE, async ({ authBytes }, {
   const { login } = connection;
   if (login === undefined) {
     connection.end();
-    const errorMessage = 'SaslHandshake comes first';
+    const errorMessage = 'SaslHandshake must be sent before SaslAuthenticate';
     return {
       errorCode: KAFKA_ERROR.ILLEGAL_SASL_STATE,
       errorMessage,

@@ -6,13 +6,14 @@ import { type Endpoint, endpointsOf, NO_BROKER } from './endpoints.js';
 import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { type RequestContext, serve } from './handler.js';
 
-/** Longest time for which the creation of a topic is waited for. */
+/** Maximum time to wait for a topic to be auto-created. */
 const CREATE_MS_MAX = 5_000;
-/** Topics that one request may create; clients ask again for the others. */
+/** Maximum number of topics that one request can auto-create. Clients retry for the remaining topics. */
 const CREATED_MAX = 100;
 /**
- * How long an election is waited for. Told that a partition has no leader, librdkafka asks again after a second. Once in a while
- * only, as what a client asks next may wait behind it.
+ * Maximum time that a Metadata request waits for a leader election. Waiting is faster than reporting no leader,
+ * after which librdkafka retries only a second later. The wait can block the client's next requests, so a full wait
+ * is followed by `LEADER_WAIT_BACKOFF_MS` without waiting.
  */
 const LEADER_WAIT_MS = 300;
 const LEADER_WAIT_PAUSE_MS = 1_000;
@@ -22,11 +23,14 @@ interface Wanted {
   readonly topicId: string;
 }
 
-/** Brokers, topics, and who leads what. A topic that is not there is created where the request allows it. */
+/**
+ * Handles Metadata, which returns brokers, topics and partition leaders. Missing topics are created if the request
+ * allows auto-creation.
+ */
 export const metadata = serve(METADATA, async (request, context) => {
   const { service, caller, version } = context;
   const wanted = request.topics?.map(({ name = '', topicId }) => ({ topic: name, topicId }));
-  // In the first version none stands for all.
+  // In version 0, an empty topic list means all topics.
   const isAll = wanted === undefined || (version === 0 && wanted.length === 0);
   const call = { timeoutMs: CREATE_MS_MAX, signal: context.signal };
   const { connection } = context;
@@ -48,7 +52,7 @@ export const metadata = serve(METADATA, async (request, context) => {
   const { clusterId, brokers, controller } = await service.describeMembers(caller, {}, call);
   const endpoints = endpointsOf(brokers);
   const numbers = new Map(brokers.map(({ id, number }) => [id, number]));
-  // Any broker takes on what is a controller's matter: so one that is alive is named where the controller is not known.
+  // Every broker accepts controller requests, so report any live broker if the controller is unknown.
   const anyBroker = endpoints.get(controller) ?? [...endpoints.values()][0];
   return {
     brokers: [...endpoints.values()],
@@ -113,7 +117,7 @@ function known(
         errorCode: leader === undefined ? KAFKA_ERROR.LEADER_NOT_AVAILABLE : KAFKA_ERROR.NONE,
         partitionIndex: each.partition,
         leaderId: leader?.nodeId ?? NO_BROKER,
-        // Zero would have Java's consumers take what they know for newer.
+        // Report an unknown epoch as -1. With 0, Java consumers would consider their cached metadata newer.
         leaderEpoch: each.term || -1,
         replicaNodes: numbers(each.replicas),
         isrNodes: numbers(each.inSyncReplicas),

@@ -21,7 +21,7 @@ interface Outcome {
   readonly errorMessage?: string;
 }
 
-/** What came of something that is done for its effect. */
+/** Runs an operation that has no return value and returns its Kafka error code and message. */
 async function outcomeOf(operation: KafkaOperation, act: () => Promise<unknown>): Promise<Outcome> {
   try {
     await act();
@@ -32,7 +32,7 @@ async function outcomeOf(operation: KafkaOperation, act: () => Promise<unknown>)
   }
 }
 
-/** More partitions for a topic. */
+/** Handles CreatePartitions, which increases the partition count of a topic. */
 export const createPartitions = serve(CREATE_PARTITIONS, async (request, context) => {
   const { service, caller } = context;
   const nameOf = await brokerNames(context);
@@ -78,7 +78,7 @@ async function brokerNumbers({ service, caller }: RequestContext): Promise<Reado
   return new Map(brokers.map(({ id, number }) => [id, number]));
 }
 
-/** Moves replicas; without replicas, back to where they were. */
+/** Handles AlterPartitionReassignments. A null replica list cancels the partition's reassignment. */
 export const alterPartitionReassignments = serve(
   ALTER_PARTITION_REASSIGNMENTS,
   async ({ topics, timeoutMs }, context) => {
@@ -140,7 +140,10 @@ export const listPartitionReassignments = serve(
   },
 );
 
-/** Hands partitions to the first of their replicas; to whom they belong, the leader balance does so by itself. */
+/**
+ * Handles ElectLeaders by transferring leadership of each partition to its preferred leader, the first replica.
+ * Leader balancing also does this automatically.
+ */
 export const electLeaders = serve(
   ELECT_LEADERS,
   async ({ topicPartitions, timeoutMs }, { service, caller }) => {

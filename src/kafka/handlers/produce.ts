@@ -9,19 +9,22 @@ import { serve } from './handler.js';
 import type { ValueOf } from '../protocol/schema.js';
 
 /**
- * First version with record batches of today. Those before are said to be served, as older librdkafka compresses nothing
- * otherwise, and none of its releases sends them.
+ * First Produce version that uses v2 record batches. Earlier versions are advertised but rejected: older librdkafka
+ * releases disable compression unless those versions are advertised, but no release sends them.
  */
 const BATCHES_SINCE = 3;
 const NO_OFFSET = -1;
-/** "The records have the times of their producer." */
+/** Value of `logAppendTimeMs` when the records keep their producer timestamps (CreateTime). */
 const NO_TIME = -1;
 
 const ACKS: Readonly<Record<number, ProduceRequest['acks']>> = { [-1]: 'all', 0: 'none', 1: 'leader' };
 
 type Partition = ValueOf<typeof PRODUCE.request>['topics'][number]['partitions'][number];
 
-/** Writes one batch to each partition. Without acks there is no answer, and an error ends the connection, as in Kafka. */
+/**
+ * Handles Produce, which appends one batch to each partition. As in Kafka, a request with acks=0 gets no response,
+ * and an error closes the connection.
+ */
 export const produce = serve(PRODUCE, async ({ acks: code, timeoutMs, topics }, context) => {
   const acks = ACKS[code];
   const write = async (topic: string, partition: Partition): Promise<ProduceOutcome | number> => {
@@ -71,7 +74,7 @@ function written(outcome: ProduceOutcome | number, hints: LeaderHints) {
   };
 }
 
-/** Which records of a batch are to blame, where the refusal names them. */
+/** Returns the indexes of the records that caused a batch to be rejected, if the error lists them. */
 function recordErrorsOf(outcome: ProduceOutcome | number | undefined) {
   const named = outcome instanceof BellwetherError ? outcome.metadata['keyless_records'] : undefined;
   return named === undefined
@@ -79,7 +82,10 @@ function recordErrorsOf(outcome: ProduceOutcome | number | undefined) {
     : named.split(',').map((batchIndex) => ({ batchIndex: Number(batchIndex) }));
 }
 
-/** The log keeps the bytes for a while, and with them all that came in the same piece of memory. */
+/**
+ * Copies a batch that occupies less than half of its underlying buffer. The log caches the batch for a while, which
+ * would otherwise keep the whole buffer from being garbage collected.
+ */
 function owned(batch: Uint8Array): Uint8Array {
   return batch.length * 2 < batch.buffer.byteLength ? Buffer.from(batch) : batch;
 }

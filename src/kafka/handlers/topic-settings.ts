@@ -1,10 +1,10 @@
-/** The settings of a topic as Kafka's tools know them. */
+/** Translates between Kafka topic configs and Bellwether topic configs. */
 
 import { choiceOf, TOPIC_CHOICES, type TopicConfigName } from '../../cluster/topic-config.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Setting, Settings } from '../../service/topics/settings.js';
 
-/** Where a value comes from: Kafka's ConfigSource. */
+/** Kafka's ConfigSource, which identifies the origin of a config value. */
 const SOURCE = { TOPIC: 1, DEFAULT: 5 } as const;
 /** Kafka's ConfigType. */
 const TYPE = { STRING: 2, LONG: 5, DOUBLE: 6, LIST: 7 } as const;
@@ -12,8 +12,9 @@ const TYPE = { STRING: 2, LONG: 5, DOUBLE: 6, LIST: 7 } as const;
 const FOR_EVER = '9223372036854775807';
 
 /**
- * Settings that nothing here goes by, each with Kafka's default, which tools expect to see. Another value is taken and
- * forgotten; but for `FIXED`, of which it would be a promise that is not kept.
+ * Kafka topic configs that have no effect in Bellwether, with the Kafka defaults that tools expect to see. Other
+ * values are accepted and ignored, except for the configs in `FIXED_CONFIGS`, because ignoring those would imply
+ * behavior that the broker does not provide.
  */
 const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
   'compression.type': 'producer',
@@ -34,24 +35,24 @@ const FIXED = ['unclean.leader.election.enable'];
 
 const PERCENT = 100;
 
-/** How Kafka writes a setting that is a whole number here. */
+/** Converts between the Kafka string value of a config and the integer that Bellwether stores. */
 interface Worded {
   readonly name: TopicConfigName;
   readonly type: number;
   readonly bounds: string;
   textOf(value: number): string;
-  /** Undefined for a text that is none. */
+  /** Parses a Kafka config value. Returns undefined if the value is invalid. */
   valueOf(text: string): number | undefined;
 }
 
-/** By Kafka's name. */
+/** Converters by Kafka config name. */
 const WORDED: Readonly<Record<string, Worded>> = {
   'cleanup.policy': choice('cleanup_policy', TYPE.LIST),
   'message.timestamp.type': choice('message_timestamp_type', TYPE.STRING),
   'min.cleanable.dirty.ratio': {
     name: 'min_cleanable_dirty_percent',
     type: TYPE.DOUBLE,
-    bounds: 'must be from 0 to 1',
+    bounds: 'must be between 0 and 1',
     textOf: (value) => String(value / PERCENT),
     valueOf: (text) => {
       const ratio = text.trim() === '' ? Number.NaN : Number(text);
@@ -76,13 +77,17 @@ export interface KafkaSetting {
   readonly value?: string | undefined;
 }
 
-/** As the service takes them. @throws BellwetherError INVALID_REQUEST for a value that cannot be */
+/**
+ * Converts Kafka configs to the names and values that the service layer accepts.
+ *
+ * @throws BellwetherError INVALID_REQUEST if a value is invalid
+ */
 export function settingsOf(settings: readonly KafkaSetting[]): Settings {
   return Object.fromEntries(
     settings.flatMap(({ name, value }) => {
       const fixed = WITHOUT_EFFECT[name];
       if (fixed !== undefined && FIXED.includes(name) && value !== undefined && value !== fixed) {
-        throw invalid(name, `can only be ${fixed}`);
+        throw invalid(name, `only the value ${fixed} is supported`);
       }
       if (fixed !== undefined || value === undefined) return [];
       const worded = WORDED[name];
@@ -93,7 +98,7 @@ export function settingsOf(settings: readonly KafkaSetting[]): Settings {
   );
 }
 
-/** Names of settings that topics have here. */
+/** Returns the Bellwether names of the given Kafka configs, omitting configs that have no effect. */
 export function namesOf(settings: readonly KafkaSetting[]): string[] {
   const known = settings.filter(({ name }) => WITHOUT_EFFECT[name] === undefined);
   return known.map(({ name }) => WORDED[name]?.name ?? name);
@@ -121,9 +126,9 @@ export interface DescribedSetting {
 }
 
 /**
- * The value of a setting that is a list, after values were added to it or taken out.
+ * Returns the new value of a list config after an APPEND or SUBTRACT operation.
  *
- * @throws BellwetherError INVALID_REQUEST for a setting that is none
+ * @throws BellwetherError INVALID_REQUEST if the config is not a list
  */
 export function changedList(
   settings: readonly Setting[],
@@ -131,13 +136,14 @@ export function changedList(
   change: 'add' | 'take',
 ): KafkaSetting {
   const [known] = describeSettings(settings, [name]);
-  if (known?.configType !== TYPE.LIST) throw invalid(name, 'is no list, to which a value could be added');
+  if (known?.configType !== TYPE.LIST)
+    throw invalid(name, 'is not a list, so APPEND and SUBTRACT are not supported');
   const changed = value.split(',').map((word) => word.trim());
   const others = known.value.split(',').filter((word) => !changed.includes(word));
   return { name, value: [...others, ...(change === 'add' ? changed : [])].join() };
 }
 
-/** All settings of a topic, or those that are named. */
+/** Returns a topic's configs in DescribeConfigs format, filtered by `names` if given. */
 export function describeSettings(
   settings: readonly Setting[],
   names: readonly string[] | undefined,
@@ -152,7 +158,7 @@ export function describeSettings(
   return [...own, ...others].filter(({ name }) => names?.includes(name) ?? true);
 }
 
-/** One that cannot be changed. */
+/** Returns the DescribeConfigs entry for a read-only config. */
 export function readOnly(name: string, value: string): DescribedSetting {
   const type = /^\d+$/.test(value) ? TYPE.LONG : TYPE.STRING;
   return { ...described(name, value, SOURCE.DEFAULT, type), readOnly: true };

@@ -7,7 +7,7 @@ import type { ValueOf } from '../protocol/schema.js';
 import { settingsOf } from './topic-settings.js';
 import { CREATE_TOPICS, DELETE_TOPICS } from '../protocol/topic-apis.js';
 
-/** "What is usual." */
+/** Partition count or replication factor that selects the broker's default. */
 const DEFAULT = -1;
 
 type Wanted = ValueOf<typeof CREATE_TOPICS.request>['topics'][number];
@@ -63,12 +63,16 @@ async function created(
   };
 }
 
-/** By partition, from 0 without a gap. */
+/**
+ * Converts manual replica assignments to lists of broker IDs, ordered by partition. Partitions must be numbered
+ * consecutively from 0.
+ */
 async function replicasOf(assignments: Wanted['assignments'], context: RequestContext) {
   const names = await brokerNames(context);
   const sorted = [...assignments].sort((a, b) => a.partitionIndex - b.partitionIndex);
   if (sorted.some(({ partitionIndex }, nth) => partitionIndex !== nth)) {
-    const problem = 'replicas: must be there for each partition from 0, once';
+    const problem =
+      'replicas: must contain exactly one assignment for each partition, numbered consecutively from 0';
     throw new BellwetherError('INVALID_REQUEST', problem, { metadata: { field: 'replicas' } });
   }
   return sorted.map(({ brokerIds }) => brokerIds.map(names));

@@ -1,4 +1,7 @@
-/** The writes of one connection: appended, partition by partition, in the order in which they came. */
+/**
+ * Forwards a connection's Produce requests to a produce stream, which appends each partition's batches in arrival
+ * order.
+ */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Caller } from '../../service/call/operation.js';
@@ -8,15 +11,15 @@ import type { Service } from '../../service/service.js';
 
 type Stream = Awaited<ReturnType<Service['openProduceStream']>>;
 
-/** The connection, as far as writes steer it. */
+/** The connection operations that the produce path uses for backpressure and shutdown. */
 export interface WritingConnection {
   readonly caller: Caller;
-  /** True while the client does not read its answers. */
+  /** Whether the send buffer is full because the client is not reading its responses. */
   readonly isFull: boolean;
-  /** No more requests are to be taken, until `resume`. */
+  /** Stops accepting requests until `resume` is called. */
   pause(): void;
   resume(): void;
-  /** To be closed once everything is answered. */
+  /** Closes the connection after all pending responses have been sent. */
   end(): void;
 }
 
@@ -25,7 +28,7 @@ export class ConnectionWrites {
   readonly #connection: WritingConnection;
   readonly #waiting = new Map<number, (outcome: ProduceOutcome) => void>();
   #nextId = 0;
-  /** Opened with the first write: brokers bound how many there are. */
+  /** The produce stream. Opened on the first write, because the broker limits the number of open streams. */
   #stream: Promise<Stream> | undefined;
 
   constructor(service: Service, connection: WritingConnection) {
@@ -52,13 +55,13 @@ export class ConnectionWrites {
     });
   }
 
-  /** How long the client is asked to pause. */
+  /** Returns the quota throttle time to report to the client, in milliseconds. */
   async throttleMs(): Promise<number> {
     const stream = await this.#stream?.catch(() => undefined);
     return stream?.throttleMs ?? 0;
   }
 
-  /** The client has read answers. */
+  /** Re-evaluates backpressure after the client has read pending responses. */
   pace(): void {
     void this.#stream?.then(
       (stream) => stream.pace(),
@@ -66,7 +69,7 @@ export class ConnectionWrites {
     );
   }
 
-  /** The connection is gone. */
+  /** Notifies the produce stream that the connection has closed. */
   lost(): void {
     void this.#stream?.then(
       (stream) => stream.lost(),
@@ -74,7 +77,7 @@ export class ConnectionWrites {
     );
   }
 
-  /** Another user calls from now on; nothing is under way. */
+  /** Discards the produce stream after the connection's user has changed. No writes may be in flight. */
   renew(): void {
     this.lost();
     this.#stream = undefined;

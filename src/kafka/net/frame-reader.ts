@@ -1,30 +1,40 @@
-/** Cuts what a connection brings into frames: four bytes of size, then a message. */
+/** Splits the byte stream of a connection into frames. A frame is a 4-byte size followed by a message. */
 
 import { MalformedMessageError } from '../protocol/wire.js';
 
 const SIZE_BYTES = 4;
-/** Key, version and correlation id: no request is shorter. */
+/** Minimum request size: the API key, API version and correlation ID. */
 const MESSAGE_BYTES_MIN = 8;
-/** As in Kafka. A TLS hello, or a line of HTTP, reads as a size beyond it. */
+/**
+ * Maximum request size, equal to Kafka's default `socket.request.max.bytes`. The first bytes of a TLS ClientHello
+ * or an HTTP request decode to a larger size.
+ */
 const MESSAGE_BYTES_MAX = 104_857_600;
 
-/** Whole frames share a buffer until it has this many bytes. */
+/** Size up to which consecutive complete frames are copied into one shared buffer. */
 const RUN_BYTES = 16_384;
-/** A frame gets room for this many times what has come of it: to announce a large one costs the broker nothing. */
+/**
+ * Maximum size of a partial frame's buffer, as a multiple of the bytes received so far. This prevents a client from
+ * allocating broker memory just by declaring a large frame size.
+ */
 const ROOM_FACTOR = 8;
 
 const NO_BYTES = Buffer.alloc(0);
 
 export class FrameReader {
-  /** Each has one whole frame or more. */
+  /** Buffers that each contain one or more complete frames. */
   readonly #runs: Buffer[] = [];
-  /** Room for the frame that has come in part. */
+  /** Buffer for the partially received frame. */
   #part = NO_BYTES;
   #partBytes = 0;
-  /** Bytes that were taken and not dropped yet. */
+  /** Number of bytes received and not yet removed by `shift`. */
   heldBytes = 0;
 
-  /** Copies the chunk. @throws MalformedMessageError */
+  /**
+   * Copies a received chunk into the reader.
+   *
+   * @throws MalformedMessageError if a frame size is out of range
+   */
   take(chunk: Buffer): void {
     this.heldBytes += chunk.length;
     for (let at = 0; at < chunk.length;) {
@@ -37,13 +47,15 @@ export class FrameReader {
     }
   }
 
-  /** The first whole message, which stays; undefined while there is none. */
+  /**
+   * The first complete message, or undefined if there is none. Reading this property does not remove the message.
+   */
   get first(): Buffer | undefined {
     const run = this.#runs[0];
     return run?.subarray(SIZE_BYTES, frameBytes(run, 0));
   }
 
-  /** Drops the first message. */
+  /** Removes the first message. */
   shift(): void {
     const run = this.#runs[0];
     if (run === undefined) return;
@@ -53,7 +65,7 @@ export class FrameReader {
     else this.#runs.shift();
   }
 
-  /** @returns Bytes taken */
+  /** Copies bytes from `chunk` into the partial frame and returns the number of bytes consumed. */
   #takePart(chunk: Buffer, at: number): number {
     const wanted = this.#partBytes < SIZE_BYTES ? SIZE_BYTES : frameBytes(this.#part, 0);
     const filled = Math.min(wanted, this.#partBytes + chunk.length - at);
@@ -73,7 +85,7 @@ export class FrameReader {
   }
 }
 
-/** Byte behind the whole frames from `start` on that share a buffer. */
+/** Returns the end position of the complete frames, starting at `start`, that will share one buffer. */
 function endOfRun(chunk: Buffer, start: number): number {
   let end = start;
   while (end - start < RUN_BYTES && end + SIZE_BYTES <= chunk.length) {
@@ -84,11 +96,15 @@ function endOfRun(chunk: Buffer, start: number): number {
   return end;
 }
 
-/** Of the frame that begins at `at`, with its size. @throws MalformedMessageError */
+/**
+ * Returns the length of the frame that starts at `at`, including its size prefix.
+ *
+ * @throws MalformedMessageError if the size is out of range
+ */
 function frameBytes(bytes: Buffer, at: number): number {
   const size = bytes.readInt32BE(at);
   if (size < MESSAGE_BYTES_MIN || size > MESSAGE_BYTES_MAX) {
-    throw new MalformedMessageError(`a message of ${String(size)} bytes`);
+    throw new MalformedMessageError(`invalid message size of ${String(size)} bytes`);
   }
   return SIZE_BYTES + size;
 }

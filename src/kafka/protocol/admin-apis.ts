@@ -1,4 +1,7 @@
-/** The messages of Kafka's protocol for administration: settings, partitions, what is on disk. `versions` as in apis.ts. */
+/**
+ * Schemas of the Kafka admin APIs for configs, partitions, log directories and the cluster. `versions` is the range
+ * that the broker advertises.
+ */
 
 import {
   api,

@@ -1,6 +1,6 @@
 /**
- * The messages of Kafka's protocol that clients use most, by Apache Kafka's message definitions: those of records, and of the
- * metadata. `versions` is what a broker advertises; docs/KAFKA.md says why.
+ * Schemas of the core Kafka APIs for producing, fetching and metadata, following Apache Kafka's message
+ * definitions. `versions` is the range that the broker advertises; docs/KAFKA.md explains the ranges.
  */
 import {
   api,
@@ -21,7 +21,7 @@ import {
   uuid,
 } from './schema.js';
 
-/** Operations that a client may do, where it has not asked for them. */
+/** Value of an authorized operations field that indicates that the operations are omitted. */
 export const NO_OPERATIONS = -(2 ** 31);
 
 const ENDPOINT = { nodeId: int32(), host: string(), port: int32(), rack: nullableString() };

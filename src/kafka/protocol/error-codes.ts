@@ -1,6 +1,7 @@
 /**
- * Errors as Kafka's clients know them. A code that a client does not expect of an API ends it, so each API has the list of those that
- * its clients can handle (Apache Kafka's FetchCollector, ConsumerCoordinator, AbstractCoordinator and OffsetFetcherUtils).
+ * Maps Bellwether errors to Kafka error codes. Kafka clients treat an unexpected error code as fatal, so an API can
+ * list the codes that its clients handle. The lists follow Apache Kafka's FetchCollector, ConsumerCoordinator,
+ * AbstractCoordinator and OffsetFetcherUtils.
  */
 import type { BellwetherError, Reason } from '../../errors/bellwether-error.js';
 import type { Refusal } from '../../groups/membership.js';
@@ -62,7 +63,7 @@ export const KAFKA_ERROR = {
   UNKNOWN_TOPIC_ID: 100,
 } as const;
 
-/** What a reason comes to, where the API of the call has no better word for it. */
+/** Default Kafka error code for each error reason. `specificErrorCode` takes precedence. */
 const CODES: Partial<Record<Reason, number>> = {
   INVALID_REQUEST: KAFKA_ERROR.INVALID_REQUEST,
   RECORD_BATCH_TOO_LARGE: KAFKA_ERROR.MESSAGE_TOO_LARGE,
@@ -74,7 +75,7 @@ const CODES: Partial<Record<Reason, number>> = {
   NOT_LEADER: KAFKA_ERROR.NOT_LEADER_OR_FOLLOWER,
   NO_LEADER: KAFKA_ERROR.NOT_LEADER_OR_FOLLOWER,
   NOT_ENOUGH_REPLICAS: KAFKA_ERROR.NOT_ENOUGH_REPLICAS,
-  // Perhaps written: librdkafka would take NOT_LEADER_OR_FOLLOWER for "certainly not".
+  // The batch may have been written. librdkafka would interpret NOT_LEADER_OR_FOLLOWER as definitely not written.
   LEADERSHIP_LOST: KAFKA_ERROR.REQUEST_TIMED_OUT,
   COMMIT_TIMEOUT: KAFKA_ERROR.REQUEST_TIMED_OUT,
   REQUEST_TIMEOUT: KAFKA_ERROR.REQUEST_TIMED_OUT,
@@ -88,13 +89,16 @@ const CODES: Partial<Record<Reason, number>> = {
   FENCED_PRODUCER: KAFKA_ERROR.INVALID_PRODUCER_EPOCH,
   FENCED_GENERATION: KAFKA_ERROR.ILLEGAL_GENERATION,
   SHUTTING_DOWN: KAFKA_ERROR.NOT_LEADER_OR_FOLLOWER,
-  // Of a cluster that has just begun it is for some milliseconds: to be tried again.
+  // A new cluster has a low feature level for a few milliseconds, so use a retriable code.
   FEATURE_LEVEL_TOO_LOW: KAFKA_ERROR.REQUEST_TIMED_OUT,
   STORAGE_FAILED: KAFKA_ERROR.KAFKA_STORAGE_ERROR,
   DISK_FULL: KAFKA_ERROR.KAFKA_STORAGE_ERROR,
 };
 
-/** Codes that the clients of an API can handle for a partition; anything else becomes the last one. */
+/**
+ * Error codes that clients handle for each API. Any other code is replaced by the last entry in the list. Undefined
+ * means that every code is allowed.
+ */
 const HANDLED = {
   produce: undefined,
   fetch: [1, 3, 6, 29, 56, 74, 75, 100, 6],
@@ -112,7 +116,7 @@ const HANDLED = {
   offsetDelete: undefined,
 } as const satisfies Record<string, readonly number[] | undefined>;
 
-/** What a coordinator says no with. */
+/** Kafka error codes for group coordinator errors. */
 const REFUSAL_CODES: Readonly<Record<Refusal['refusal'], number>> = {
   notCoordinator: KAFKA_ERROR.NOT_COORDINATOR,
   notAvailable: KAFKA_ERROR.COORDINATOR_NOT_AVAILABLE,
@@ -142,7 +146,7 @@ export function codeOf(error: BellwetherError, operation: KafkaOperation): numbe
   return handled === undefined || handled.includes(code) ? code : (handled.at(-1) ?? code);
 }
 
-/** What is wrong with a request, by the field that is: the first part of its name. */
+/** Kafka error codes for INVALID_REQUEST, keyed by the first segment of the invalid field's name. */
 const FIELD_CODES: Readonly<Record<string, number>> = {
   topic: KAFKA_ERROR.INVALID_TOPIC_EXCEPTION,
   partitions: KAFKA_ERROR.INVALID_PARTITIONS,
@@ -154,7 +158,7 @@ const FIELD_CODES: Readonly<Record<string, number>> = {
   set: KAFKA_ERROR.INVALID_CONFIG,
 };
 
-/** By what the missing right is on. */
+/** Kafka error codes for authorization failures, keyed by resource type. */
 const DENIED: Readonly<Record<string, number>> = {
   topic: KAFKA_ERROR.TOPIC_AUTHORIZATION_FAILED,
   group: KAFKA_ERROR.GROUP_AUTHORIZATION_FAILED,
@@ -172,7 +176,8 @@ function special({ reason, metadata }: BellwetherError, operation: KafkaOperatio
     const isAhead = Number(metadata['expected_term']) > Number(metadata['term']);
     return isAhead ? KAFKA_ERROR.UNKNOWN_LEADER_EPOCH : KAFKA_ERROR.FENCED_LEADER_EPOCH;
   }
-  // A wrong checksum may be the network's; a batch that is wrong in itself would be sent again for minutes.
+  // A checksum mismatch may be caused by the network, so it gets the retriable CORRUPT_MESSAGE. A malformed batch
+  // gets INVALID_RECORD, because clients would otherwise retry it for minutes.
   if (reason === 'CORRUPT_RECORD_BATCH')
     return metadata['crc'] === undefined ? KAFKA_ERROR.INVALID_RECORD : KAFKA_ERROR.CORRUPT_MESSAGE;
   if (reason === 'UNSUPPORTED_RECORD_BATCH' && metadata['compression'] !== undefined)

@@ -1,4 +1,4 @@
-/** The messages of Kafka's protocol about consumer groups. `versions` as in apis.ts. */
+/** Schemas of the Kafka consumer group APIs. `versions` is the range that the broker advertises. */
 
 import {
   api,

@@ -1,8 +1,11 @@
-/** The messages of Kafka's protocol by which clients log in. `versions` as in apis.ts. */
+/** Schemas of the Kafka SASL authentication APIs. `versions` is the range that the broker advertises. */
 
 import { api, array, bytes, int16, int64, nullableString, string } from './schema.js';
 
-/** From version 1 on the messages of the mechanism come in SaslAuthenticate; before, they come bare. */
+/**
+ * After a version 1 handshake, SASL tokens are wrapped in SaslAuthenticate requests. After a version 0 handshake,
+ * they are sent as raw frames.
+ */
 export const SASL_HANDSHAKE = api({
   key: 17,
   versions: [0, 1],
@@ -20,7 +23,7 @@ export const SASL_AUTHENTICATE = api({
     errorCode: int16(),
     errorMessage: nullableString(),
     authBytes: bytes(),
-    /** 0 for ever. */
+    /** Time until the client must re-authenticate. 0 means that the session does not expire. */
     sessionLifetimeMs: int64({ since: 1 }),
   },
 });

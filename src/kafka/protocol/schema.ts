@@ -1,11 +1,12 @@
 /**
- * Kafka's messages as tables of fields, from which both their types and their codecs follow. A table says in which versions a field
- * exists, and in which it may be null; how lengths are written, and that each structure ends with tagged fields from the first
- * flexible version on, is decided here alone. Codecs are made for each version when it is first used.
+ * Declares Kafka messages as schemas, from which both TypeScript types and codecs are derived. A schema specifies
+ * the versions in which each field exists and is nullable. This module is the only place that implements length
+ * encodings and the tagged fields that end each struct in flexible versions. The codec for a version is built on
+ * first use.
  */
 import { MalformedMessageError, type WireReader, WireWriter } from './wire.js';
 
-/** A version of a message. */
+/** A message version, and whether that version uses the flexible encoding. */
 export interface Form {
   readonly version: number;
   readonly isFlexible: boolean;
@@ -17,20 +18,23 @@ export interface Codec<T> {
 }
 
 export interface Field<T> {
-  /** What the field is where its version has none. */
+  /** Default value of the field in versions that do not include it. */
   readonly absent: T;
   readonly since: number;
   readonly until: number;
-  /** Optional fields have one: they stand behind the others, and only where they are given. */
+  /**
+   * Tag number of a tagged field, or undefined for a regular field. Tagged fields are written after the regular
+   * fields, and only if they have a value.
+   */
   readonly tag: number | undefined;
   codec(form: Form): Codec<T>;
 }
 
 export interface FieldOptions {
-  /** First and last version with the field; all where they are left out. */
+  /** First (`since`) and last (`until`) version that includes the field. Defaults to all versions. */
   readonly since?: number;
   readonly until?: number;
-  /** First version in which it may be null; before, an absent value is written as an empty one. */
+  /** First version in which the field is nullable. In earlier versions, undefined is written as an empty value. */
   readonly nullSince?: number;
 }
 
@@ -40,7 +44,7 @@ type OptionalNames<S extends Shape> = {
   [Name in keyof S]: undefined extends FieldValue<S[Name]> ? Name : never;
 }[keyof S];
 
-/** What may be null, or has a usual value, may be left out. */
+/** The TypeScript type of a struct. Fields that are nullable or have a default value are optional. */
 export type ValueOf<S extends Shape> = {
   readonly [Name in Exclude<keyof S, OptionalNames<S>>]: FieldValue<S[Name]>;
 } & { readonly [Name in OptionalNames<S>]?: FieldValue<S[Name]> };
@@ -63,7 +67,7 @@ export const bool = scalar(false, {
   write: (w, value) => w.int8(value ? 1 : 0),
 });
 
-/** How long the client is asked to pause; not at all where it is left out. */
+/** The quota throttle time field. Defaults to 0, which means no throttling. */
 export const throttleTimeMs = scalar<number | undefined>(undefined, {
   read: (r) => r.int32(),
   write: (w, value) => w.int32(value ?? 0),
@@ -71,7 +75,7 @@ export const throttleTimeMs = scalar<number | undefined>(undefined, {
 
 const NO_UUID = '00000000-0000-0000-0000-000000000000';
 
-/** As text; empty for none. */
+/** A UUID field, represented as a string. The zero UUID is represented as an empty string. */
 export const uuid = scalar('', {
   read: (r) => {
     const hex = r.take(16).toString('hex');
@@ -81,10 +85,13 @@ export const uuid = scalar('', {
   write: (w, value) => w.bytes(Buffer.from((value || NO_UUID).replaceAll('-', ''), 'hex')),
 });
 
-/** Lengths are 16 bits for texts, 32 for everything else, and a varint of one more in flexible versions. */
+/**
+ * Returns the codec for a length prefix: int16 for strings and int32 for other types, or an unsigned varint of the
+ * length plus one in flexible versions.
+ */
 function sized(isText: boolean, { isFlexible }: Form) {
   return {
-    /** Undefined for null. */
+    /** Reads a length. Returns undefined for a null value. */
     read(reader: WireReader): number | undefined {
       const size = isFlexible ? reader.uvarint() - 1 : isText ? reader.int16() : reader.int32();
       return size < 0 ? undefined : size;
@@ -123,14 +130,14 @@ function payload<T>(
   };
 }
 
-/** A field that must not be null. */
+/** Wraps a nullable codec so that it rejects null when decoding. */
 function required<T>(codec: (form: Form) => Codec<T | undefined>): (form: Form) => Codec<T> {
   return (form) => {
     const nullable = codec(form);
     return {
       read(reader) {
         const value = nullable.read(reader);
-        if (value === undefined) throw new MalformedMessageError('a field is null that must not be');
+        if (value === undefined) throw new MalformedMessageError('non-nullable field is null');
         return value;
       },
       write: (writer, value) => nullable.write(writer, value),
@@ -155,16 +162,19 @@ const data = (options: FieldOptions) =>
 
 export const string = (options: FieldOptions = {}): Field<string> =>
   field('', options, required(text(options)));
-/** Undefined for null. */
+/** A nullable string field. Null is represented as undefined. */
 export const nullableString = (options: FieldOptions = {}): Field<string | undefined> =>
   field<string | undefined>(undefined, options, text(options));
-/** Read as a view. */
+/** A bytes field. The decoded value is a view of the message buffer, not a copy. */
 export const bytes = (options: FieldOptions = {}): Field<Uint8Array> =>
   field<Uint8Array>(Buffer.alloc(0), options, required(data(options)));
 export const nullableBytes = (options: FieldOptions = {}): Field<Uint8Array | undefined> =>
   field<Uint8Array | undefined>(undefined, options, data(options));
 
-/** Bytes that stand in pieces, such as the batches of a partition. Never null: librdkafka would drop the whole answer. */
+/**
+ * A bytes field that is written from multiple buffers, such as the record batches of a partition. It is never
+ * written as null, because librdkafka would discard the whole response.
+ */
 export const pieces = (options: FieldOptions = {}): Field<readonly Uint8Array[]> =>
   field<readonly Uint8Array[]>([], options, (form) => {
     const size = sized(false, form);
@@ -180,7 +190,7 @@ export const pieces = (options: FieldOptions = {}): Field<readonly Uint8Array[]>
     };
   });
 
-/** Elements of an array: structures, or one field that is always there. */
+/** The element type of an array: either a struct or a single field that exists in all versions. */
 type Element = Shape | Field<unknown>;
 type ElementValue<E extends Element> = E extends Field<infer T> ? T : E extends Shape ? ValueOf<E> : never;
 
@@ -213,14 +223,14 @@ export const array = <E extends Element>(
 ): Field<readonly ElementValue<E>[]> =>
   field<readonly ElementValue<E>[]>([], options, required(elements(element, options)));
 
-/** Undefined for null. */
+/** A nullable array field. Null is represented as undefined. */
 export const nullableArray = <E extends Element>(
   element: E,
   options: FieldOptions = {},
 ): Field<readonly ElementValue<E>[] | undefined> =>
   field<readonly ElementValue<E>[] | undefined>(undefined, options, elements(element, options));
 
-/** A structure behind all other fields, in flexible versions, and only where it is given. */
+/** A tagged field that contains a struct. It exists only in flexible versions and is omitted if undefined. */
 export const tagged = <S extends Shape>(
   tag: number,
   shape: S,
@@ -233,7 +243,7 @@ export const tagged = <S extends Shape>(
     tag,
   );
 
-/** The same for an array. */
+/** A tagged field that contains an array. It exists only in flexible versions and is omitted if undefined. */
 export const taggedArray = <E extends Element>(
   tag: number,
   element: E,
@@ -241,7 +251,7 @@ export const taggedArray = <E extends Element>(
 ): Field<readonly ElementValue<E>[] | undefined> =>
   field<readonly ElementValue<E>[] | undefined>(undefined, options, elements(element, options), tag);
 
-/** The codec of a structure in one version. */
+/** Builds the codec of a struct for one message version. */
 export function struct<S extends Shape>(shape: S, form: Form): Codec<ValueOf<S>> {
   const all = Object.entries(shape);
   const present = all.filter(([, { since, until }]) => since <= form.version && form.version <= until);
@@ -284,7 +294,7 @@ export function struct<S extends Shape>(shape: S, form: Form): Codec<ValueOf<S>>
   };
 }
 
-/** One API: its number, the versions that are advertised, and its two messages. */
+/** A Kafka API definition: its API key, advertised version range, and request and response schemas. */
 export interface Api<Request extends Shape = Shape, Response extends Shape = Shape> {
   readonly key: number;
   readonly versions: readonly [first: number, last: number];
@@ -307,7 +317,7 @@ export interface ApiCodec<Request extends Shape = Shape, Response extends Shape 
 
 const compiled = new WeakMap<Api, Map<number, ApiCodec>>();
 
-/** The codecs of an API in one version. */
+/** Returns the request and response codecs for one version of an API. */
 export function codecOf<Request extends Shape, Response extends Shape>(
   description: Api<Request, Response>,
   version: number,

@@ -1,4 +1,4 @@
-/** The messages of Kafka's protocol that create, change and delete topics. `versions` as in apis.ts. */
+/** Schemas of the Kafka CreateTopics and DeleteTopics APIs. `versions` is the range that the broker advertises. */
 
 import {
   api,

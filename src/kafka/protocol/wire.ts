@@ -1,20 +1,27 @@
-/** Reads and writes the numbers, texts and lengths of Kafka's protocol. Big-endian; see schema.ts for what they make. */
+/**
+ * Reads and writes the primitive types of the Kafka protocol in big-endian byte order. schema.ts builds messages
+ * from them.
+ */
 
-/** Bytes that are no message of Kafka's protocol: the connection is closed. */
+/** Thrown when received bytes are not a valid Kafka protocol message. The broker then closes the connection. */
 export class MalformedMessageError extends Error {}
 
 const NO_BYTES = Buffer.alloc(0);
 
 /**
- * Elements of arrays, and tagged fields, in one message. Each becomes an object: the millions that the largest message has
- * room for would hold up the whole broker for seconds.
+ * Maximum total number of array elements and tagged fields in one message. Each element is decoded into an object,
+ * and a maximum-size message can contain millions, which would block the event loop for seconds.
  */
 export const ELEMENTS_MAX = 100_000;
 
-/** Reads a message from its start. Bytes are views, not copies. @throws MalformedMessageError at its end */
+/**
+ * Reads a message sequentially. Returned buffers are views of the message, not copies.
+ *
+ * @throws MalformedMessageError on a read past the end of the message
+ */
 export class WireReader {
   readonly #bytes: Buffer;
-  /** Shared with the parts of the message. */
+  /** Remaining element budget, shared with the sub-readers that `slice` creates. */
   readonly #elements: { left: number };
   #at = 0;
 
@@ -39,11 +46,12 @@ export class WireReader {
     return this.#bytes.readInt32BE(this.#take(4));
   }
 
-  /** A safe integer. */
+  /** Reads an int64, which must be within JavaScript's safe integer range. */
   int64(): number {
     const at = this.#take(8);
     const value = this.#bytes.readInt32BE(at) * 2 ** 32 + this.#bytes.readUInt32BE(at + 4);
-    if (!Number.isSafeInteger(value)) throw new MalformedMessageError('a number is beyond 2^53');
+    if (!Number.isSafeInteger(value))
+      throw new MalformedMessageError('int64 value is outside the safe integer range (2^53)');
     return value;
   }
 
@@ -54,7 +62,7 @@ export class WireReader {
       value += (byte & 0x7f) * 2 ** shift;
       if (byte < 0x80) return value;
     }
-    throw new MalformedMessageError('a varint has more than 5 bytes');
+    throw new MalformedMessageError('varint is longer than 5 bytes');
   }
 
   take(size: number): Buffer {
@@ -62,39 +70,46 @@ export class WireReader {
     return this.#bytes.subarray(at, at + size);
   }
 
-  /** A reader of the next bytes alone. */
+  /** Consumes the next `size` bytes and returns a reader limited to them. */
   part(size: number): WireReader {
     return new WireReader(this.take(size), this.#elements);
   }
 
-  /** Comes before this many elements are read. @throws MalformedMessageError when the message has too many */
+  /**
+   * Deducts `count` from the message's element budget. Call this before reading the elements.
+   *
+   * @throws MalformedMessageError if the message has too many elements
+   */
   allowElements(count: number): void {
     this.#elements.left -= count;
-    if (this.#elements.left < 0) throw new MalformedMessageError('a message has too many elements');
+    if (this.#elements.left < 0) throw new MalformedMessageError('message has too many elements');
   }
 
   #take(size: number): number {
     const at = this.#at;
-    if (size < 0 || size > this.left) throw new MalformedMessageError('the message ends too early');
+    if (size < 0 || size > this.left) throw new MalformedMessageError('unexpected end of message');
     this.#at += size;
     return at;
   }
 }
 
-/** Views of at least this size are sent as they are; smaller ones are copied, as each piece costs a system call's share. */
+/**
+ * Minimum size of a buffer that is sent without copying. Smaller buffers are copied, because each separate buffer
+ * adds overhead to the write system call.
+ */
 const PIECE_BYTES_MIN = 1024;
 const BUFFER_BYTES = 1024;
 
-/** Writes a message in pieces. */
+/** Writes a message as a list of buffers, without copying large payloads. */
 export class WireWriter {
   readonly #pieces: Uint8Array[] = [];
   #buffer: Buffer = NO_BYTES;
-  /** Where the piece that grows begins, and ends. */
+  /** Start and end positions of the chunk currently being written in `#buffer`. */
   #start = 0;
   #end = 0;
   #size = 0;
 
-  /** Bytes so far. */
+  /** Number of bytes written so far. */
   get size(): number {
     return this.#size + this.#end - this.#start;
   }
@@ -114,7 +129,7 @@ export class WireWriter {
     this.#buffer.writeInt32BE(value, at);
   }
 
-  /** Leaves room for a number; the returned function fills it in. */
+  /** Reserves space for an int32 and returns a function that writes its value later. */
   reserveInt32(): (value: number) => void {
     const at = this.#room(4);
     const buffer = this.#buffer;
@@ -133,7 +148,7 @@ export class WireWriter {
     this.int8(rest);
   }
 
-  /** Not copied when it is large: it must not change until it is sent. */
+  /** Writes raw bytes. A large buffer is not copied, so it must not be modified until it has been sent. */
   bytes(bytes: Uint8Array): void {
     if (bytes.length < PIECE_BYTES_MIN) {
       const at = this.#room(bytes.length);

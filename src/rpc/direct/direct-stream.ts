@@ -1,6 +1,7 @@
 /**
- * Either end of a bidirectional gRPC call that has a socket to itself, without grpc-js and node:http2 (ADR 24). A message
- * leaves in the call of `send`. The call ends with its connection, and has no status.
+ * The client or server side of a bidirectional gRPC call on a dedicated socket, implemented without grpc-js or
+ * node:http2 (ADR 24). `send` writes to the socket synchronously. The call ends when the connection closes and has
+ * no gRPC status.
  */
 
 import type { Socket } from 'node:net';
@@ -9,22 +10,25 @@ import { FLAG, FRAME, frame, MESSAGE_PREFIX_BYTES, STREAM, windowUpdate } from '
 import { type Frame, MessageReader } from './message-reader.js';
 import { MessageWriter } from './message-writer.js';
 
-/** Both ends ping, so an end that has stopped reading is still heard. */
+/**
+ * Interval between HTTP/2 pings. Both sides send pings, so a side that has paused reading is still detected as
+ * alive.
+ */
 const PING_MS = 1_000;
-/** The connection counts as lost after this many pings without a byte from the other end. */
+/** Number of ping intervals without any received data after which the connection is considered lost. */
 const SILENT_PINGS_MAX = 3;
-/** Received bytes for which the other end gets its windows back at a time. */
+/** Number of received bytes after which WINDOW_UPDATE frames replenish the sender's flow-control windows. */
 const WINDOW_STEP_BYTES = 16 * 1024 * 1024;
 
 const PING = frame(FRAME.PING, FLAG.NONE, STREAM.CONNECTION, Buffer.alloc(8));
 
 export interface DirectStreamOptions<In, Out> {
-  /** A message in pieces, which must not change afterwards. */
+  /** Encodes a message as a list of buffers, which must not be modified afterwards. */
   readonly encode: (message: Out) => readonly Uint8Array[];
   readonly decode: (bytes: Buffer) => In;
-  /** The stream closes when more bytes would wait to be sent. */
+  /** Maximum size of the send buffer. The stream closes if a write would exceed it. */
   readonly bufferBytesMax: number;
-  /** Gets what the listener for messages has thrown; the stream is closed by then. */
+  /** Called with an exception thrown by the message listener, after the stream has been closed. */
   readonly onThrown?: (error: unknown) => void;
 }
 
@@ -37,7 +41,12 @@ export class DirectStream<In, Out> {
   #silentPings = 0;
   #receivedBytes = 0;
 
-  /** @param socket - This end has written its opening, and the next byte to read begins a frame. Set the listeners at once. */
+  /**
+   * Starts reading from the socket. Register the listeners synchronously after construction.
+   *
+   * @param socket - A socket to which the opening frames have been written, and whose next unread byte starts a
+   * frame.
+   */
   constructor(socket: Socket, options: DirectStreamOptions<In, Out>) {
     this.#socket = socket;
     this.#options = options;
@@ -48,19 +57,20 @@ export class DirectStream<In, Out> {
     });
     socket.setNoDelay(true);
     lendChunks(socket, (chunk) => {
-      // Until the first byte the dial has a deadline of its own, which may be longer.
+      // Start pinging only after the first byte arrives. Until then, the connect timeout applies, which may be
+      // longer.
       this.#pings ??= setInterval(() => this.#ping(), PING_MS).unref();
       this.#silentPings = 0;
       try {
         reader.take(chunk);
       } catch {
-        // Malformed bytes cost their sender its stream, never this process.
+        // Malformed input closes the stream and must not crash the process.
         this.close();
       }
     });
     socket.once('close', () => clearInterval(this.#pings));
     socket.on('end', () => this.close());
-    // Whatever it is, "close" follows.
+    // Socket errors need no handling because a 'close' event always follows.
     socket.on('error', () => undefined);
   }
 
@@ -76,14 +86,14 @@ export class DirectStream<In, Out> {
     this.#socket.once('close', () => listener());
   }
 
-  /** Does nothing once the stream is closed. */
+  /** Sends a message. Has no effect if the stream is closed. */
   send(message: Out): void {
     const pieces = this.#options.encode(message);
     const sizeBytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
     if (this.#hasRoomFor(MESSAGE_PREFIX_BYTES + sizeBytes)) this.#writer.write(pieces, sizeBytes);
   }
 
-  /** Reads no further chunk until `resume`. */
+  /** Stops reading from the socket until `resume` is called. */
   pause(): void {
     this.#socket.pause();
   }
@@ -92,7 +102,7 @@ export class DirectStream<In, Out> {
     this.#socket.resume();
   }
 
-  /** Drops what waits to be sent. No message is delivered afterwards. */
+  /** Closes the stream and discards unsent data. No messages are delivered afterwards. */
   close(): void {
     this.#socket.destroy();
   }
@@ -112,7 +122,10 @@ export class DirectStream<In, Out> {
     }
   }
 
-  /** GOAWAY needs no answer: no other call follows, and its sender ends this one. */
+  /**
+   * Handles a received frame. GOAWAY is ignored because the connection carries no further calls, and the sender of
+   * GOAWAY closes the current one.
+   */
   #takeFrame({ type, flags, stream, sizeBytes, payload }: Frame): void {
     const isLast = (type === FRAME.DATA || type === FRAME.HEADERS) && (flags & FLAG.END_STREAM) !== 0;
     const wantsAck = (flags & FLAG.ACK) === 0;
@@ -121,7 +134,7 @@ export class DirectStream<In, Out> {
     else if (type === FRAME.WINDOW_UPDATE) this.#writer.widenWindow(stream, payload);
     else if (type === FRAME.PING && wantsAck) this.#sendFrame(frame(type, FLAG.ACK, stream, payload));
     else if (type === FRAME.SETTINGS && wantsAck) {
-      // The other end enforces its old settings until it has the acknowledgement.
+      // Acknowledge first, because the remote side enforces its old settings until it receives the acknowledgement.
       this.#sendFrame(frame(type, FLAG.ACK, stream));
       this.#writer.applySettings(payload);
     }

@@ -1,18 +1,20 @@
-/** Takes the connections that begin with certain bytes away from a server of node:http2. */
+/** Intercepts the connections of a node:http2 server that start with a given byte sequence. */
 
 import type { Server, Socket } from 'node:net';
 import { Server as TlsServer, TLSSocket } from 'node:tls';
 import { HANDSHAKE_MS_MAX } from '../../security/handshakes.js';
 
 /**
- * With TLS only callers with a trusted certificate are diverted; the server refuses the others, and says why.
+ * Diverts connections that start with `opening` from the server to `take`. With TLS, only connections with a
+ * trusted client certificate are diverted. The server rejects the others with an error message.
  *
- * @param take - Gets each such socket with all of its bytes unread.
- * @returns Ends the connections that have not shown yet where they belong.
+ * @param take - Receives each diverted socket with all of its bytes unread.
+ * @returns A function that closes the connections that have not yet sent enough bytes to be routed.
  */
 export function divert(server: Server, opening: Buffer, take: (socket: Socket) => void): () => void {
   const event = server instanceof TlsServer ? 'secureConnection' : 'connection';
-  // A server's own listener is its first. The others go on to see every connection.
+  // The server's built-in connection listener is registered first. Any other listeners still receive every
+  // connection.
   const [serve] = server.listeners(event) as ((socket: Socket) => void)[];
   if (serve === undefined) return () => undefined;
   const undecided = new Set<Socket>();
@@ -35,7 +37,10 @@ export function divert(server: Server, opening: Buffer, take: (socket: Socket) =
   };
 }
 
-/** Reads until the socket has shown whether it begins with `opening`, and puts the bytes back. */
+/**
+ * Reads enough bytes to determine whether the socket starts with `opening`, and then unshifts them back onto the
+ * socket.
+ */
 function peek(socket: Socket, opening: Buffer, decided: (matches: boolean) => void): void {
   const end = (): void => void socket.destroy();
   const timer = setTimeout(end, HANDSHAKE_MS_MAX).unref();

@@ -1,9 +1,9 @@
-/** The HTTP/2 frames (RFC 9113) of a connection that carries one gRPC call and nothing else. */
+/** HTTP/2 framing (RFC 9113) for a connection that carries exactly one gRPC call. */
 
 import { varintSize, writeVarint } from '../../wire/protobuf.js';
 
 export const FRAME_HEADER_BYTES = 9;
-/** Before each message of gRPC: whether it is compressed, and its size. */
+/** Size of the gRPC message prefix, which contains the compression flag and the message length. */
 export const MESSAGE_PREFIX_BYTES = 5;
 export const SETTING_BYTES = 6;
 
@@ -12,15 +12,20 @@ export const FLAG = { NONE: 0, ACK: 1, END_STREAM: 1, END_HEADERS: 4, PADDED: 8 
 export const SETTING = { INITIAL_WINDOW_SIZE: 4, MAX_FRAME_SIZE: 5 } as const;
 export const STREAM = { CONNECTION: 0, CALL: 1 } as const;
 
-/** In force until the other end has sent its settings. */
+/**
+ * HTTP/2 default window size and maximum frame size, which apply until the remote side's SETTINGS frame arrives.
+ */
 export const WINDOW_BYTES_DEFAULT = 65_535;
 export const FRAME_BYTES_DEFAULT = 16_384;
 
-/** The greatest that HTTP/2 allows. This end announces both, and holds a sender back by TCP alone. */
+/**
+ * Largest window size and frame size that HTTP/2 allows. This side advertises both and relies on TCP for
+ * backpressure.
+ */
 export const WINDOW_BYTES_MAX = 2 ** 31 - 1;
 export const FRAME_BYTES_MAX = 2 ** 24 - 1;
 
-/** Of HPACK (RFC 7541): sections 6.3, 6.2.2 and 5.1. */
+/** HPACK encoding constants from RFC 7541, sections 6.3, 6.2.2 and 5.1. */
 const NO_DYNAMIC_TABLE = 0x20;
 const LITERAL_FIELD = 0;
 const LONG_STRING_BYTES = 127;
@@ -41,8 +46,8 @@ const OPEN_WINDOWS = Buffer.concat([
 export const CLIENT_PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 
 /**
- * The first bytes of a direct connection. The ping names the call, so a listener that knows these bytes need not decode
- * headers. Any other listener takes them for ordinary HTTP/2.
+ * The first bytes of a direct connection. The PING payload identifies the call, so a listener that recognizes these
+ * bytes does not need to decode headers. Any other listener treats them as ordinary HTTP/2.
  */
 export const APPEND_OPENING = Buffer.concat([
   CLIENT_PREFACE,
@@ -79,7 +84,7 @@ export function windowUpdate(stream: number, bytes: number): Buffer {
   return frame(FRAME.WINDOW_UPDATE, FLAG.NONE, stream, payload);
 }
 
-/** The headers of the call, not compressed. */
+/** Encodes the call's HEADERS frame without HPACK compression. */
 export function headers(fields: Readonly<Record<string, string>>): Buffer {
   const literals = Object.entries(fields).flatMap((field) => [
     Buffer.of(LITERAL_FIELD),

@@ -1,9 +1,12 @@
-/** Takes the messages of one gRPC call out of HTTP/2 frames. Each byte is copied once, and no chunk is kept. */
+/**
+ * Extracts the messages of one gRPC call from HTTP/2 frames. Each byte is copied once, and input chunks are not
+ * retained.
+ */
 
 import { PEER_MESSAGE_BYTES_MAX } from '../../wire/channel-options.js';
 import { FLAG, FRAME, FRAME_HEADER_BYTES, MESSAGE_PREFIX_BYTES, STREAM } from './frames.js';
 
-/** Largest frame that is not DATA. Trailers with an error have a few KiB. */
+/** Maximum size of a frame other than DATA. Trailers that contain an error are a few KiB. */
 const CONTROL_BYTES_MAX = 65_536;
 
 export interface Frame {
@@ -11,13 +14,13 @@ export interface Frame {
   readonly flags: number;
   readonly stream: number;
   readonly sizeBytes: number;
-  /** Empty for DATA. */
+  /** Frame payload. Empty for DATA frames. */
   readonly payload: Buffer;
 }
 
 export interface ReaderEvents {
   onMessage(message: Buffer): void;
-  /** A frame has ended, after the messages that end in it. */
+  /** Called when a frame is complete, after `onMessage` has been called for the messages that end in that frame. */
   onFrame(frame: Frame): void;
 }
 
@@ -28,7 +31,7 @@ export class MessageReader {
   readonly #header = new Filling(FRAME_HEADER_BYTES);
   readonly #prefix = new Filling(MESSAGE_PREFIX_BYTES);
   #frame: Frame | undefined;
-  /** Bytes of the frame that have not come yet, and how many at its end are padding. */
+  /** Number of bytes of the current frame not yet received, and the number of padding bytes at its end. */
   #leftBytes = 0;
   #paddingBytes = 0;
   #message: Filling | undefined;
@@ -37,7 +40,11 @@ export class MessageReader {
     this.#events = events;
   }
 
-  /** @throws RangeError for bytes that break the protocol or a bound */
+  /**
+   * Parses a received chunk.
+   *
+   * @throws RangeError if the bytes violate the protocol or exceed a size limit
+   */
   take(chunk: Buffer): void {
     for (let at = 0; at < chunk.length;) {
       if (this.#frame === undefined) {
@@ -60,20 +67,21 @@ export class MessageReader {
     const type = header.readUInt8(3);
     const stream = header.readUInt32BE(5) & 0x7fffffff;
     const isData = type === FRAME.DATA;
-    if (stream > STREAM.CALL || (isData && stream !== STREAM.CALL)) throw new RangeError('another stream');
-    if (!isData && sizeBytes > CONTROL_BYTES_MAX) throw new RangeError('a frame is too large');
+    if (stream > STREAM.CALL || (isData && stream !== STREAM.CALL))
+      throw new RangeError('unexpected HTTP/2 stream ID');
+    if (!isData && sizeBytes > CONTROL_BYTES_MAX) throw new RangeError('HTTP/2 frame is too large');
     this.#leftBytes = sizeBytes;
     this.#paddingBytes = 0;
     const payload = isData ? NO_BYTES : Buffer.allocUnsafe(sizeBytes);
     return { type, flags: header.readUInt8(4), stream, sizeBytes, payload };
   }
 
-  /** @returns Bytes taken, one at least */
+  /** Consumes frame payload from `chunk` and returns the number of bytes consumed, which is at least one. */
   #takePayload({ type, flags, sizeBytes, payload }: Frame, chunk: Buffer, at: number): number {
     if (type !== FRAME.DATA) return chunk.copy(payload, sizeBytes - this.#leftBytes, at);
     if ((flags & FLAG.PADDED) !== 0 && this.#leftBytes === sizeBytes) {
       this.#paddingBytes = chunk.readUInt8(at);
-      if (this.#paddingBytes >= sizeBytes) throw new RangeError('padding is longer than its frame');
+      if (this.#paddingBytes >= sizeBytes) throw new RangeError('padding is longer than the HTTP/2 frame');
       return 1;
     }
     const dataBytes = this.#leftBytes - this.#paddingBytes;
@@ -89,16 +97,19 @@ export class MessageReader {
 }
 
 function messageAfter(prefix: Buffer): Filling {
-  if (prefix[0] !== 0) throw new RangeError('a message is compressed');
+  if (prefix[0] !== 0) throw new RangeError('compressed gRPC messages are not supported');
   const sizeBytes = prefix.readUInt32BE(1);
-  if (sizeBytes > PEER_MESSAGE_BYTES_MAX) throw new RangeError('a message is too large');
+  if (sizeBytes > PEER_MESSAGE_BYTES_MAX) throw new RangeError('gRPC message is too large');
   return new Filling(sizeBytes);
 }
 
-/** A loop copies fewer bytes than these sooner than a call into Node does. */
+/**
+ * Minimum size for which `Buffer.copy` is used. For smaller sizes, a JavaScript loop is faster than the native
+ * call.
+ */
 const NATIVE_COPY_BYTES_MIN = 64;
 
-/** A known number of bytes that come in pieces. */
+/** A fixed-size buffer that is filled incrementally from received chunks. */
 class Filling {
   readonly #bytes: Buffer;
   #filled = 0;
@@ -111,7 +122,7 @@ class Filling {
     return this.#filled === this.#bytes.length;
   }
 
-  /** @returns Bytes taken */
+  /** Copies bytes from `chunk` and returns the number of bytes copied. */
   take(chunk: Buffer, start: number, end: number): number {
     const count = Math.min(end - start, this.#bytes.length - this.#filled);
     if (count >= NATIVE_COPY_BYTES_MIN) chunk.copy(this.#bytes, this.#filled, start, start + count);
@@ -120,7 +131,7 @@ class Filling {
     return count;
   }
 
-  /** @returns The bytes, which the next `take` writes over */
+  /** Resets the buffer and returns its contents, which the next `take` overwrites. */
   rewind(): Buffer {
     this.#filled = 0;
     return this.#bytes;

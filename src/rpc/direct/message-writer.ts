@@ -1,4 +1,4 @@
-/** Puts the messages of one gRPC call into DATA frames, as far as the windows of the other end allow. */
+/** Writes the messages of one gRPC call as HTTP/2 DATA frames, subject to the receiver's flow-control windows. */
 
 import type { Socket } from 'node:net';
 import {
@@ -15,12 +15,15 @@ import {
   WINDOW_BYTES_MAX,
 } from './frames.js';
 
-/** Up to this size the pieces of a write are joined: the copy costs less than a vector of buffers. */
+/**
+ * Maximum size of a write whose buffers are concatenated. Up to this size, copying is cheaper than a vectored
+ * write.
+ */
 const JOINED_BYTES_MAX = 4_000;
 
 export class MessageWriter {
   readonly #socket: Socket;
-  /** Pieces that wait for a window. */
+  /** Buffers that are blocked by flow control. */
   readonly #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   #frameBytesMax = FRAME_BYTES_DEFAULT;
@@ -32,12 +35,12 @@ export class MessageWriter {
     this.#socket = socket;
   }
 
-  /** Bytes that the kernel has not taken yet. */
+  /** Number of bytes that have not yet been passed to the kernel. */
   get bufferedBytes(): number {
     return this.#waitingBytes + this.#socket.writableLength;
   }
 
-  /** Sends one message of `sizeBytes`. Its pieces must not change afterwards. */
+  /** Sends one message of `sizeBytes` bytes. The buffers must not be modified afterwards. */
   write(pieces: readonly Uint8Array[], sizeBytes: number): void {
     const prefix = Buffer.allocUnsafe(MESSAGE_PREFIX_BYTES);
     this.#waiting.push(prefix);
@@ -48,7 +51,11 @@ export class MessageWriter {
     this.#flush();
   }
 
-  /** Takes the payload of a SETTINGS frame. @throws RangeError when it is malformed */
+  /**
+   * Applies the payload of a SETTINGS frame.
+   *
+   * @throws RangeError if the payload is malformed
+   */
   applySettings(payload: Buffer): void {
     for (let at = 0; at < payload.length; at += SETTING_BYTES) {
       const id = payload.readUInt16BE(at);
@@ -57,14 +64,19 @@ export class MessageWriter {
         this.#callWindowBytes += value - this.#initialWindowBytes;
         this.#initialWindowBytes = value;
       } else if (id === SETTING.MAX_FRAME_SIZE) {
-        if (value < FRAME_BYTES_DEFAULT || value > FRAME_BYTES_MAX) throw new RangeError('a bad frame size');
+        if (value < FRAME_BYTES_DEFAULT || value > FRAME_BYTES_MAX)
+          throw new RangeError('invalid HTTP/2 maximum frame size');
         this.#frameBytesMax = value;
       }
     }
     this.#flush();
   }
 
-  /** Takes the payload of a WINDOW_UPDATE frame. @throws RangeError when it is malformed */
+  /**
+   * Applies the payload of a WINDOW_UPDATE frame.
+   *
+   * @throws RangeError if the payload is malformed
+   */
   widenWindow(stream: number, payload: Buffer): void {
     const bytes = payload.readUInt32BE(0) & WINDOW_BYTES_MAX;
     if (stream === STREAM.CALL) this.#callWindowBytes += bytes;
@@ -88,7 +100,10 @@ export class MessageWriter {
     this.#socket.uncork();
   }
 
-  /** The first `sizeBytes` of what waits, with the headers of their frames between them. */
+  /**
+   * Dequeues the first `sizeBytes` queued bytes and returns them split into DATA frames, including the frame
+   * headers.
+   */
   #takeFrames(sizeBytes: number): Uint8Array[] {
     const waiting = this.#waiting;
     const pieces: Uint8Array[] = [];

@@ -1,4 +1,4 @@
-/** AdminService: topics, brokers, replicas, and the state of the cluster. */
+/** gRPC handlers for AdminService, which manages topics, brokers and replicas and describes the cluster. */
 
 import {
   type AdminServiceServer,
@@ -14,7 +14,7 @@ import { type AdapterOptions, adaptUnary, type ServiceHandlers } from '../adapt.
 import { given } from '../fields.js';
 import { moveToWire } from './partition.js';
 
-/** Stands for the high watermark, as in Kafka. */
+/** Value of `before_offset` that selects the high watermark, as in Kafka's DeleteRecords. */
 const HIGH_WATERMARK = -1;
 
 const ROLES = { leader: MemberRole.LEADER, voter: MemberRole.VOTER, learner: MemberRole.LEARNER } as const;

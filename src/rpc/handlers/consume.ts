@@ -1,4 +1,6 @@
-/** LogService.Consume: what the broker reads, as messages, no more than one at a time. */
+/**
+ * gRPC handler for LogService.Consume, which streams fetched records. At most one response is buffered at a time.
+ */
 
 import {
   type ConsumeRequest,
@@ -15,10 +17,10 @@ import { batchesFor, decodeBatches } from '../convert-records.js';
 import { formatField, given } from '../fields.js';
 import { FETCH_RECORDS_MAX } from '../../base/limits.js';
 
-/** Bytes of a response beside its records, at most. */
+/** Maximum size of a response excluding its records, in bytes. */
 const ENVELOPE_BYTES = 64;
 
-/** Resolves when the stream has come to its end. */
+/** Serves a Consume call. Resolves when the stream has ended. */
 export async function serveConsume(
   service: Service,
   request: ConsumeRequest,

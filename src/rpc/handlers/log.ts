@@ -1,4 +1,7 @@
-/** LogService: produce, fetch, list offsets, names for producers; its streams: produce-stream.ts, consume.ts. */
+/**
+ * gRPC handlers for LogService: Produce, Fetch, ListOffsets and InitProducer. The streaming methods are in
+ * produce-stream.ts and consume.ts.
+ */
 
 import {
   FetchFormat,
@@ -23,12 +26,15 @@ import { acksField, formatField, given } from '../fields.js';
 import { serveConsume } from './consume.js';
 import { type ProduceCall, serveProduceStream } from './produce-stream.js';
 
-/** Records that one fetch returns, where it does not say. */
+/** Maximum number of records that a fetch returns if the request does not set `max_records`. */
 const FETCH_RECORDS_DEFAULT = 500;
-/** The same, however large a thousand answers are; the stream is given up beyond. */
+/**
+ * Hard limit on the buffered response bytes of a produce stream. The stream is closed if the limit is exceeded. The
+ * limit leaves space for large responses to all 1,000 requests that can be in flight.
+ */
 const PRODUCE_STREAM_BUFFER_BYTES_MAX = 8_388_608;
 
-/** The generated service, with codecs of our own where whole batches are sent, and for each record alone. */
+/** The generated LogService definition, with optimized codecs for batch responses and ProduceStream messages. */
 export const LOG_SERVICE = {
   ...LogServiceService,
   fetch: { ...LogServiceService.fetch, responseSerialize: encodeFetchResponse },
@@ -63,7 +69,8 @@ export function logHandlers(service: Service, options: AdapterOptions): ServiceH
           : recordsResponse(fetched, from, recordsMax ?? FETCH_RECORDS_DEFAULT);
         const { records, recordBatches, nextOffset, highWatermark } = response;
         const isBarren = records.length + recordBatches.length === 0 && nextOffset > from;
-        // Programs take an answer without records for the end of the partition.
+        // Clients interpret an empty response as the end of the partition, so continue past fully compacted
+        // batches.
         if (!isBarren || nextOffset >= highWatermark) return response;
         from = nextOffset;
       }
@@ -99,7 +106,7 @@ function positionOf({ at, timestampMs }: ListOffsetsRequest): ServicePosition {
   }
 }
 
-/** The batch to append: the one sent, or one made of the records sent. */
+/** Returns the batch to append: the request's `record_batch`, or a new batch encoded from its `records`. */
 function batchOf(request: ProduceRequest, nowMs: number): Uint8Array {
   if (request.recordBatch === undefined) {
     checkCount('records', request.records, 1, LISTED_RECORDS_MAX);
@@ -119,7 +126,7 @@ function recordsResponse(fetched: FetchedFromTopic, offset: number, recordsMax: 
   };
 }
 
-/** Whole batches, up to the one with the last record asked for. */
+/** Builds a fetch response of whole batches, up to the batch that contains the last requested record. */
 function batchesResponse(
   fetched: FetchedFromTopic,
   offset: number,

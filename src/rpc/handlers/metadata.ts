@@ -1,4 +1,7 @@
-/** MetadataService: brokers, topics and leaders from memory. */
+/**
+ * gRPC handler for MetadataService, which returns brokers, topics and partition leaders from the broker's in-memory
+ * metadata.
+ */
 
 import type { MetadataServiceServer } from '../../../gen/bellwether/v1/metadata_service.js';
 import type { Service } from '../../service/service.js';

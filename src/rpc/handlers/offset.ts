@@ -1,4 +1,4 @@
-/** OffsetService: committed offsets of consumer groups. */
+/** gRPC handlers for OffsetService, which manages consumer group membership and committed offsets. */
 
 import {
   type JoinGroupRequest,

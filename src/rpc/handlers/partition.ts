@@ -1,4 +1,4 @@
-/** PartitionService: who leads, how that came about, and moving it. */
+/** gRPC handlers for PartitionService: partition leader lookup, leadership history and failover. */
 
 import {
   FailoverOutcome,
@@ -13,7 +13,7 @@ import { adaptServerStream, type AnswerStream } from '../adapt-stream.js';
 import { changeToWire, timelineToWire } from '../convert-leadership.js';
 import { given } from '../fields.js';
 
-/** Bytes that wait in the stream of one watch before it is held back. */
+/** Number of buffered response bytes at which a WatchLeadership stream pauses until the client catches up. */
 const WATCH_BUFFER_BYTES = 65_536;
 
 export function partitionHandlers(
@@ -55,7 +55,7 @@ export function partitionHandlers(
   };
 }
 
-/** What the answers to all requests to move leadership have. */
+/** Converts the result fields that the PartitionFailover and TransferLeadership responses share. */
 export function moveToWire({ outcome, report }: FailoverResult) {
   return { outcome: FailoverOutcome[outcome], timeline: report && timelineToWire(report) };
 }

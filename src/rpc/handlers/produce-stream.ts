@@ -1,4 +1,4 @@
-/** LogService.ProduceStream: the writes of a client as messages, and their answers. */
+/** gRPC handler for LogService.ProduceStream, a bidirectional stream of produce requests and responses. */
 
 import { type ProduceStreamRequest, ProduceStreamResponse } from '../../../gen/bellwether/v1/log_service.js';
 import type { Acks } from '../../broker/partition/partition-host.js';
@@ -12,12 +12,12 @@ import type { AdapterOptions } from '../adapt.js';
 import type { BidiStream } from '../adapt-bidi.js';
 import { acksField, given } from '../fields.js';
 
-/** Bytes of responses that wait for a client of a produce stream to read them; while there are, as above. */
+/** Number of buffered response bytes at which the broker stops reading requests from a produce stream. */
 const PRODUCE_STREAM_BUFFER_BYTES = 65_536;
 
 export type ProduceCall = BidiStream<ProduceStreamRequest, ProduceStreamResponse>;
 
-/** Bytes of an answer without an error, at most. */
+/** Maximum encoded size of a successful response, in bytes. */
 const ANSWER_BYTES = 64;
 
 export async function serveProduceStream(
@@ -65,7 +65,10 @@ interface WriteOptions {
   readonly refusal?: BellwetherError;
 }
 
-/** A write that cannot be taken is answered in its turn. */
+/**
+ * Validates the options of a produce request. A validation error is returned instead of thrown, so that the client
+ * receives it in request order and the stream stays open.
+ */
 function optionsOf(message: ProduceStreamRequest): WriteOptions {
   const timeoutMs = given(message.timeoutMs) ?? LIMITS.defaultTimeoutMs;
   try {

@@ -1,4 +1,4 @@
-/** UserService: users, their tokens and grants. */
+/** gRPC handlers for UserService, which manages users, tokens and grants. */
 
 import type { Grant as WireGrant, UserServiceServer } from '../../../gen/bellwether/v1/user_service.js';
 import { type Grant, tokenId } from '../../cluster/users.js';
@@ -9,7 +9,7 @@ import { type AdapterOptions, adaptUnary, type ServiceHandlers } from '../adapt.
 
 function grantOf({ right, name }: WireGrant): Grant {
   const known = rightOf(right);
-  if (known === undefined) throw invalid('grants.right', 'must be one of the rights that there are', right);
+  if (known === undefined) throw invalid('grants.right', 'must be a known permission', right);
   return { right: known, name };
 }
 

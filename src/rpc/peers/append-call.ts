@@ -1,4 +1,4 @@
-/** The call that carries entries from one broker to another, at both ends of a direct connection (ADR 24). */
+/** The client and server sides of the AppendEntries call between brokers over a direct connection (ADR 24). */
 
 import { connect, Socket } from 'node:net';
 import {
@@ -16,7 +16,10 @@ import { decodeAppendReplies, encodeAppendReplies } from './append-reply-codec.j
 
 export type AppendCall = DirectStream<AppendEntriesResponse, AppendEntriesRequest>;
 
-/** A refused call just ends. The heartbeat call to the same peer is refused too, and is told why. */
+/**
+ * Opens an AppendEntries call to a peer. If the peer rejects the call, it closes without an error. The heartbeat
+ * call to that peer is also rejected and reports the reason.
+ */
 export function dialAppends(address: string, tls: Tls | undefined): AppendCall {
   const socket = socketTo(address, tls);
   const request = headers({
@@ -35,13 +38,20 @@ export function dialAppends(address: string, tls: Tls | undefined): AppendCall {
   });
 }
 
-/** Peers announce their addresses, and node:net throws at a malformed one: that is a failed dial like any other. */
+/**
+ * Connects to a peer's advertised address. A malformed address, for which node:net would throw, is treated as a
+ * failed connection attempt.
+ */
 function socketTo(address: string, tls: Tls | undefined): Socket {
   if (addressProblem(address) !== undefined) return new Socket().destroy();
   return tls?.connect(address) ?? connect(socketAddress(address));
 }
 
-/** @param socket - Has `APPEND_OPENING` unread. */
+/**
+ * Accepts an AppendEntries call on a direct connection.
+ *
+ * @param socket - A socket whose unread data starts with `APPEND_OPENING`.
+ */
 export function acceptAppends(
   socket: Socket,
   onThrown: (error: unknown) => void,

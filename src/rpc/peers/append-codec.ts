@@ -1,9 +1,11 @@
 /**
- * What a leader sends to a follower, as every record passes here once for each follower. Encoded without a copy of large
- * payloads: ts-proto copies them four times, into a buffer that doubles, into the message around, out of it, and into a
- * Buffer. Decoded without ts-proto's detour of each index through BigInt (wire/proto-reader.ts).
+ * Optimized codec for AppendEntries requests, which carry every record once per follower.
  *
- * The same messages as ts-proto's both ways; property tests hold that.
+ * The encoder does not copy large payloads. ts-proto would copy them four times: into a growing buffer, into the
+ * enclosing message, out of that message and into a Buffer. The decoder avoids ts-proto's conversion of each index
+ * through BigInt (wire/proto-reader.ts).
+ *
+ * Property tests verify that encoding and decoding match ts-proto.
  */
 
 import {
@@ -15,7 +17,7 @@ import { invariant } from '../../base/invariant.js';
 import { ProtoReader } from '../../wire/proto-reader.js';
 import { numberFieldSize, varintSize, writeNumberField, writeVarint } from '../../wire/protobuf.js';
 
-/** First bytes of the fields: number << 3 | wire type (raft_service.proto). */
+/** Protobuf field tags from raft_service.proto, computed as `field number << 3 | wire type`. */
 const APPENDS_TAG = 0x12;
 const APPEND_TAG = {
   GROUP_ID: 0x08,
@@ -30,10 +32,13 @@ const ENTRY_TAG = { TERM: 0x08, KIND: 0x10, PAYLOAD: 0x1a } as const;
 
 const NOTHING = new Uint8Array(0);
 
-/** A smaller payload is copied, which costs less than a piece of its own. */
+/**
+ * Minimum size of a payload that is sent without copying. Copying a smaller payload is cheaper than writing a
+ * separate buffer.
+ */
 const PIECE_BYTES_MIN = 4_096;
 
-/** @returns The message in pieces, among them its large payloads themselves */
+/** Encodes a request as a list of buffers. Large payloads are included by reference. */
 export function encodeAppendEntries(request: AppendEntriesRequest): Uint8Array[] {
   const others = encodeOthers(request);
   const sizes = request.appends.map(appendSize);
@@ -61,12 +66,12 @@ export function encodeAppendEntries(request: AppendEntriesRequest): Uint8Array[]
     }
     at = writeNumberField(bytes, at, APPEND_TAG.READ_ROUND, append.readRound);
   });
-  invariant(at === size, 'an append has the size that was computed', { at, size });
+  invariant(at === size, 'the encoded AppendEntries request must have the computed size', { at, size });
   if (pieceStart < size) pieces.push(pieceStart === 0 ? bytes : bytes.subarray(pieceStart));
   return pieces;
 }
 
-/** All fields but the appends; most messages have none. */
+/** Encodes all fields other than `appends`. Most messages have no such fields. */
 function encodeOthers({ sender, announcements, snapshots }: AppendEntriesRequest): Uint8Array {
   if (sender === undefined && announcements.length === 0 && snapshots.length === 0) return NOTHING;
   return AppendEntriesRequest.encode({ sender, appends: [], announcements, snapshots }).finish();
@@ -92,7 +97,7 @@ function entrySize({ term, kind, payload }: Entry): number {
   return payload.length === 0 ? numbers : numbers + 1 + varintSize(payload.length) + payload.length;
 }
 
-/** Writes what stands before the entries. */
+/** Writes the fields of a GroupAppend that precede its entries. */
 function writeAppendHead(bytes: Uint8Array, start: number, append: GroupAppend, size: number): number {
   bytes[start] = APPENDS_TAG;
   let at = writeVarint(bytes, start + 1, size);
@@ -103,7 +108,7 @@ function writeAppendHead(bytes: Uint8Array, start: number, append: GroupAppend, 
   return writeNumberField(bytes, at, APPEND_TAG.LEADER_COMMIT, append.leaderCommit);
 }
 
-/** Writes what stands before the bytes of the payload. */
+/** Writes the fields of an entry that precede its payload bytes. */
 function writeEntryHead(bytes: Uint8Array, start: number, entry: Entry): number {
   bytes[start] = APPEND_TAG.ENTRIES;
   let at = writeVarint(bytes, start + 1, entrySize(entry));
@@ -114,7 +119,11 @@ function writeEntryHead(bytes: Uint8Array, start: number, entry: Entry): number 
   return writeVarint(bytes, at + 1, entry.payload.length);
 }
 
-/** @throws what the generated decoder throws for bytes that are no such message */
+/**
+ * Decodes an AppendEntries request.
+ *
+ * @throws the generated decoder's error if the bytes are malformed
+ */
 export function decodeAppendEntries(bytes: Uint8Array): AppendEntriesRequest {
   const reader = new ProtoReader(bytes);
   const end = bytes.length;

@@ -1,8 +1,9 @@
 /**
- * A follower's answers to appends, which are one for each record and follower: encoded straight into a Buffer of their
- * size, decoded without BigInt (wire/proto-reader.ts). All other answers are left to ts-proto.
+ * Optimized codec for AppendEntries responses, of which there can be one per record and follower. The encoder
+ * writes directly into a Buffer of the exact size, and the decoder avoids BigInt (wire/proto-reader.ts). Responses
+ * with a sender or snapshot replies fall back to ts-proto.
  *
- * The same messages as ts-proto's both ways; property tests hold that.
+ * Property tests verify that encoding and decoding match ts-proto.
  */
 
 import {
@@ -13,7 +14,7 @@ import { invariant } from '../../base/invariant.js';
 import { ProtoReader } from '../../wire/proto-reader.js';
 import { asBuffer, numberFieldSize, varintSize, writeNumberField, writeVarint } from '../../wire/protobuf.js';
 
-/** First bytes of the fields: number << 3 | wire type (raft_service.proto). */
+/** Protobuf field tags from raft_service.proto, computed as `field number << 3 | wire type`. */
 const REPLIES_TAG = 0x0a;
 const TAG = {
   GROUP_ID: 0x08,
@@ -42,7 +43,7 @@ export function encodeAppendReplies(response: AppendEntriesResponse): Buffer {
     bytes[at] = REPLIES_TAG;
     at = writeReply(bytes, writeVarint(bytes, at + 1, replySize(reply)), reply);
   }
-  invariant(at === size, 'answers have the size that was computed', { at, size });
+  invariant(at === size, 'the encoded AppendEntries response must have the computed size', { at, size });
   return bytes;
 }
 
@@ -70,7 +71,11 @@ function writeReply(bytes: Uint8Array, start: number, reply: GroupAppendReply): 
   return writeNumberField(bytes, at, TAG.READ_ROUND, reply.readRound);
 }
 
-/** @throws what the generated decoder throws for bytes that are no such message */
+/**
+ * Decodes an AppendEntries response.
+ *
+ * @throws the generated decoder's error if the bytes are malformed
+ */
 export function decodeAppendReplies(bytes: Uint8Array): AppendEntriesResponse {
   const reader = new ProtoReader(bytes);
   const end = bytes.length;

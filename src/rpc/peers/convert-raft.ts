@@ -1,4 +1,4 @@
-/** Raft messages to and from their wire form. Payloads are views of the message they came in. */
+/** Converts Raft messages to and from protobuf. Entry payloads are views of the received message, not copies. */
 
 import type * as wire from '../../../gen/bellwether/raft/v1/raft_service.js';
 import type { InGroup, LeaderAnnouncement, PeerIdentity } from '../../broker/base/peer-port.js';
@@ -20,10 +20,14 @@ import { groupField, indexField, termField } from '../fields.js';
 
 const KINDS: ReadonlySet<number> = new Set(Object.values(ENTRY_KIND));
 
-/** @throws BellwetherError INVALID_REQUEST for a kind of a later version. */
+/**
+ * Validates an entry kind.
+ *
+ * @throws BellwetherError INVALID_REQUEST if the kind is unknown, for example because it is from a newer version
+ */
 export function entryKindOf(kind: number): EntryKind {
   if (!KINDS.has(kind)) {
-    throw new BellwetherError('INVALID_REQUEST', `kind: ${String(kind)} is no entry kind`, {
+    throw new BellwetherError('INVALID_REQUEST', `kind: unknown entry kind ${String(kind)}`, {
       metadata: { field: 'kind' },
     });
   }
@@ -37,7 +41,7 @@ export function identityOf(sender: wire.Sender | undefined, recipient: BrokerId)
   if (sender.recipientId !== recipient) {
     throw new BellwetherError(
       'CLUSTER_MISMATCH',
-      `broker ${sender.brokerId} meant to reach ${sender.recipientId}; this is ${recipient}`,
+      `broker ${sender.brokerId} sent a request for broker ${sender.recipientId}, but this is broker ${recipient}`,
       { metadata: { broker: recipient, meant: sender.recipientId } },
     );
   }
@@ -48,7 +52,7 @@ export function identityOf(sender: wire.Sender | undefined, recipient: BrokerId)
     incarnation,
     peerAddress,
     metadataIndex,
-    // The first release says neither.
+    // Brokers of the first release send neither a feature level nor a version.
     featureLevel: Math.max(sender.featureLevel, FEATURE_LEVEL_FIRST),
     version: sender.version === '' ? VERSION_FIRST : sender.version,
     kafkaAddress: sender.kafkaAddress,
@@ -88,7 +92,8 @@ export function appendFromWire(from: BrokerId, to: BrokerId, append: wire.GroupA
   const entries = append.entries.map((entry, i): Entry => ({
     index: indexField(prevLogIndex + 1 + i),
     term: termField(entry.term),
-    // One of a later release must not end the stream of all groups: the broker looks at each entry (known-forms.ts).
+    // The kind is not validated here, because an entry kind from a newer release must not close the stream that all
+    // Raft groups share. The broker validates each entry (known-forms.ts).
     kind: entry.kind as EntryKind,
     payload: entry.payload,
   }));
@@ -143,7 +148,8 @@ export function appendReplyFromWire(
   const kind = 'appendReply';
   const term = termField(reply.term);
   const index = indexField(reply.matchIndex);
-  // Field by field: V8 takes a slow path where fields follow a spread, and each record passes here twice.
+  // Avoid object spread on this hot path: V8 uses a slow path if properties follow a spread, and this code runs
+  // twice per record.
   if (accepted) {
     const commitIndex = indexField(reply.commitIndex);
     return { group, message: { kind, from, to, term, readRound, accepted, matchIndex: index, commitIndex } };

@@ -1,6 +1,6 @@
 /**
- * What a leader sends to have its log copied, and the answers, to and from their wire form: appends and
- * chunks of snapshots travel side by side in the same messages. Chunks are views of the message they came in.
+ * Converts replication requests and responses to and from protobuf. Log appends and snapshot chunks are sent in the
+ * same messages. Chunks are views of the received message, not copies.
  */
 
 import type * as wire from '../../../gen/bellwether/raft/v1/raft_service.js';
@@ -20,7 +20,7 @@ import { appendFromWire, appendReplyFromWire, appendReplyToWire, appendToWire } 
 import { checkCount, checkName, invalid } from '../../service/call/fields.js';
 import { groupField, indexField, termField } from '../fields.js';
 
-/** Bytes of a snapshot in one message between brokers. */
+/** Maximum size of a snapshot chunk in an inter-broker message, in bytes. */
 export const SNAPSHOT_CHUNK_BYTES_MAX = 262_144;
 
 type WireReplication = Pick<wire.AppendEntriesRequest, 'appends' | 'snapshots'>;
@@ -32,7 +32,11 @@ export function replicationToWire(messages: readonly InGroup<Replication>[]): Wi
   };
 }
 
-/** @throws BellwetherError INVALID_REQUEST for what no broker of this version sends. */
+/**
+ * Converts the appends and snapshot chunks of a request to Raft messages.
+ *
+ * @throws BellwetherError INVALID_REQUEST if a field has a value that no broker of this version sends
+ */
 export function replicationFromWire(
   from: BrokerId,
   to: BrokerId,
@@ -78,11 +82,11 @@ function snapshotFromWire(
 ): InGroup<InstallSnapshot> {
   const { totalBytes, offset, chunk } = snapshot;
   if (chunk.length > SNAPSHOT_CHUNK_BYTES_MAX) {
-    throw invalid('chunk', `must have at most ${String(SNAPSHOT_CHUNK_BYTES_MAX)} bytes`, chunk.length);
+    throw invalid('chunk', `must be at most ${String(SNAPSHOT_CHUNK_BYTES_MAX)} bytes`, chunk.length);
   }
-  if (!isCount(totalBytes)) throw invalid('total_bytes', 'must be a number of bytes', totalBytes);
+  if (!isCount(totalBytes)) throw invalid('total_bytes', 'must be a non-negative integer', totalBytes);
   if (!isCount(offset) || offset + chunk.length > totalBytes) {
-    throw invalid('offset', 'the chunk must lie inside the snapshot', offset);
+    throw invalid('offset', 'the chunk must be within the bounds of the snapshot', offset);
   }
   return {
     group: groupField(snapshot.groupId),
@@ -110,7 +114,8 @@ function snapshotReplyFromWire(
   reply: wire.GroupSnapshotReply,
 ): InGroup<SnapshotReply> {
   const { receivedBytes, installed } = reply;
-  if (!isCount(receivedBytes)) throw invalid('received_bytes', 'must be a number of bytes', receivedBytes);
+  if (!isCount(receivedBytes))
+    throw invalid('received_bytes', 'must be a non-negative integer', receivedBytes);
   const of = identityOfSnapshot(reply);
   return {
     group: groupField(reply.groupId),
@@ -131,7 +136,7 @@ function membershipFromWire({ voters, learners }: wire.GroupSnapshot): Membershi
   const all = [...voters, ...learners];
   checkCount('voters', all, 0, LIMITS.groupMembersMax);
   for (const name of all) checkName('voters', name);
-  if (new Set(all).size !== all.length) throw invalid('voters', 'must name every member once');
+  if (new Set(all).size !== all.length) throw invalid('voters', 'must not contain duplicate members');
   return { voters, learners };
 }
 

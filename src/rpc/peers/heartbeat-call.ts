@@ -1,4 +1,4 @@
-/** The call that carries heartbeats to a peer, on a connection of grpc-js that the unary calls share. */
+/** The heartbeat stream to a peer. It uses a grpc-js connection, which it shares with unary calls. */
 
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import {
@@ -13,17 +13,20 @@ import { peerChannelOptions } from '../../wire/channel-options.js';
 import { fromServiceError } from '../../wire/status.js';
 import type { PeerCall } from './peer-stream.js';
 
-/** Bytes of a heartbeat on the wire; an estimate. */
+/** Estimated encoded size of a heartbeat, in bytes. */
 const HEARTBEAT_BYTES = 32;
 
 export class HeartbeatCall implements PeerCall<HeartbeatRequest, HeartbeatResponse> {
   readonly #newClient: () => RaftServiceClient;
   readonly #client: RaftServiceClient;
-  /** For unary calls, once the connection of the stream can carry no more. */
+  /** Replacement client for unary calls, created when the heartbeat connection has run out of HTTP/2 stream IDs. */
   #otherClient: RaftServiceClient | undefined;
   readonly #call: ClientDuplexStream<HeartbeatRequest, HeartbeatResponse>;
 
-  /** Each call has a new client: grpc-js would put its own back-off on top of ours. */
+  /**
+   * Creates a new gRPC client for each call. A reused client would add the grpc-js reconnect backoff to that of
+   * `PeerStream`.
+   */
   constructor(address: string, tls: Tls | undefined) {
     this.#newClient = () => {
       const { credentials, options } = dialWith(tls, address);
@@ -33,7 +36,7 @@ export class HeartbeatCall implements PeerCall<HeartbeatRequest, HeartbeatRespon
     this.#call = this.#client.heartbeat();
   }
 
-  /** For unary calls. */
+  /** The gRPC client to use for unary calls. */
   get client(): RaftServiceClient {
     return this.#otherClient ?? this.#client;
   }
@@ -42,7 +45,10 @@ export class HeartbeatCall implements PeerCall<HeartbeatRequest, HeartbeatRespon
     return this.#call.writableLength * HEARTBEAT_BYTES;
   }
 
-  /** Moves the unary calls off the connection of `spent`; the stream stays on the one that it has. */
+  /**
+   * Moves unary calls from the `exhausted` client to a new connection. The heartbeat stream stays on its current
+   * connection.
+   */
   renewClient(spent: RaftServiceClient): void {
     if (this.client !== spent) return;
     this.#otherClient?.close();

@@ -1,4 +1,7 @@
-/** Both streams to one peer, each on its own connection: entries on one; heartbeats and votes on the other. */
+/**
+ * The two streams to one peer, each on its own connection. One connection carries log entries, and the other
+ * carries heartbeats and votes.
+ */
 
 import type {
   AppendEntriesRequest,
@@ -20,13 +23,16 @@ import { repliesFromWire, replicationToWire } from './convert-snapshot.js';
 import { HeartbeatCall } from './heartbeat-call.js';
 import { PeerStream } from './peer-stream.js';
 
-/** What OpenSSL, Node and other brokers write where two do not trust each other, or only one speaks TLS. */
+/**
+ * Matches errors from OpenSSL, Node and other brokers that indicate an untrusted certificate, or TLS enabled on
+ * only one side.
+ */
 const TLS_PROBLEM = /certificate|SSL routines/;
 
 export interface LinkSecurity {
-  /** Left out: peers are dialled without TLS. */
+  /** TLS configuration. If omitted, connections to peers use plaintext. */
   readonly tls?: Tls | undefined;
-  /** Told why a peer cannot be reached for want of trust. */
+  /** Called with a warning if a TLS or certificate error prevents connecting to a peer. */
   readonly onWarning?: (text: string) => void;
 }
 
@@ -48,11 +54,12 @@ export class PeerLink {
     this.#events = events;
     this.#addresses = addresses;
     const onRefused = (error: BellwetherError): void => {
-      // While a cluster moves to TLS, those that have not moved are tried without it next.
+      // TLS errors are expected during a migration to TLS. The peer is retried with plaintext.
       const isAwaited = tls?.allowsPlaintext === true;
       if (!isAwaited && TLS_PROBLEM.test(error.message)) this.#warn(error, onWarning);
       if (error.reason !== 'CLUSTER_MISMATCH') return;
-      // Another broker may be at an address that the peer has left: that is no word of the peer.
+      // A different broker may now use one of the peer's old addresses. Its error does not mean that the peer
+      // rejected this broker.
       const isAnotherBroker = error.metadata['meant'] !== undefined && this.#addresses.length > 1;
       if (!isAnotherBroker) events.refusedByPeer(peer, error);
     };
@@ -99,12 +106,12 @@ export class PeerLink {
     });
   }
 
-  /** Where the peer may be reached. */
+  /** Candidate addresses of the peer. */
   get addresses(): readonly string[] {
     return this.#addresses;
   }
 
-  /** What waits for the peer to take it. */
+  /** Number of bytes queued for sending to the peer. */
   get queuedBytes(): number {
     return (this.#data.call?.bufferedBytes ?? 0) + (this.#heartbeats.call?.bufferedBytes ?? 0);
   }
@@ -114,14 +121,14 @@ export class PeerLink {
     this.#heartbeats.start();
   }
 
-  /** Where the peer may be from now on; open streams stay. */
+  /** Sets the addresses for future connection attempts. Open streams are not affected. */
   setAddresses(addresses: readonly string[]): void {
     this.#addresses = addresses;
     this.#data.setAddresses(addresses);
     this.#heartbeats.setAddresses(addresses);
   }
 
-  /** The peer was heard: whatever waits before dialling again need not. */
+  /** Reconnects immediately, skipping any backoff. Called when a message from the peer shows that it is alive. */
   kick(): void {
     this.#data.kick();
     this.#heartbeats.kick();
@@ -144,23 +151,27 @@ export class PeerLink {
     this.#heartbeats.call?.send({ sender: undefined, sequence });
   }
 
-  /** The connection of `spent`, a client for unary calls, can carry no more of them. */
+  /** Replaces a unary call client whose connection has run out of HTTP/2 stream IDs. */
   renewClient(spent: RaftServiceClient): void {
     this.#heartbeats.call?.renewClient(spent);
   }
 
-  /** For unary calls. @throws BellwetherError CONNECTION_FAILED while the link is down. */
+  /**
+   * The gRPC client to use for unary calls.
+   *
+   * @throws BellwetherError CONNECTION_FAILED if the link is down
+   */
   get client(): RaftServiceClient {
     const client = this.#heartbeats.call?.client;
     if (client !== undefined) return client;
     throw notConnected(this.#peer);
   }
 
-  /** Links are dialled again and again; only the log must not tell of each time. */
+  /** Logs a connection failure. The warning is rate-limited because the link reconnects continuously. */
   #warn({ message }: BellwetherError, tell: (text: string) => void = () => undefined): void {
     if (performance.now() < this.#warnedMs + LIMITS.waitLogMs) return;
     this.#warnedMs = performance.now();
-    tell(`no link to broker ${this.#peer}: ${message.trim()}`);
+    tell(`cannot connect to broker ${this.#peer}: ${message.trim()}`);
   }
 
   get #sender(): AppendEntriesRequest['sender'] {
@@ -172,7 +183,10 @@ export class PeerLink {
     this.#events.appendRepliesReceived(this.#peer, repliesFromWire(this.#peer, self, response));
   }
 
-  /** Another broker, or an earlier disk of the peer, may be at an address that is out of date (I21). */
+  /**
+   * Returns whether the responder is the expected peer. A stale address may lead to a different broker or to an
+   * earlier incarnation of the peer (I21).
+   */
   #isPeer(sender: Sender | undefined): boolean {
     try {
       const identity = identityOf(sender, this.#events.identity.broker);

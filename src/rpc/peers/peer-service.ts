@@ -1,4 +1,7 @@
-/** The peer listener's side of bellwether.raft.v1: checks the sender, converts, and hands over. */
+/**
+ * The server side of bellwether.raft.v1 on the peer listener. Authenticates the sender, converts each message and
+ * passes it to the broker.
+ */
 
 import type { Socket } from 'node:net';
 import { type PeerCertificate, TLSSocket } from 'node:tls';
@@ -17,8 +20,14 @@ import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { ReplicationReply } from '../../raft/messages.js';
 import { asGroupId, asTerm, type BrokerId } from '../../raft/types.js';
 import { brokerProblem } from '../../security/identity.js';
-import { adaptBidi, type BidiStream } from '../adapt-bidi.js';
-import { adaptUnary, type OnDefect, type ServiceHandlers, toClientError } from '../adapt.js';
+import { adaptBidi, type BidiOptions, type BidiStream } from '../adapt-bidi.js';
+import {
+  type AdapterOptions,
+  adaptUnary,
+  type OnDefect,
+  type ServiceHandlers,
+  toClientError,
+} from '../adapt.js';
 import { acceptAppends } from './append-call.js';
 import { decodeAppendEntries } from './append-codec.js';
 import { encodeAppendReplies } from './append-reply-codec.js';
@@ -34,12 +43,12 @@ import {
 import { repliesToWire, replicationFromWire } from './convert-snapshot.js';
 import { indexField } from '../fields.js';
 
-/** Bytes that a heartbeat, or a greeting, may take in the send buffer; an estimate for its bound. */
+/** Estimated size of a heartbeat or handshake response, used for send buffer accounting. */
 const SMALL_MESSAGE_BYTES = 256;
-/** Bytes of one group's reply on the wire, at most. */
+/** Maximum encoded size of one Raft group's append reply, in bytes. */
 const REPLY_BYTES = 64;
 
-/** The generated service, with codecs of our own for what each record takes. */
+/** The generated RaftService definition, with optimized codecs for AppendEntries. */
 export const RAFT_SERVICE = {
   ...RaftServiceService,
   appendEntries: {
@@ -55,7 +64,10 @@ interface Closable {
   close(error?: BellwetherError): void;
 }
 
-/** Direct, or of grpc-js where the peer is of the first release or behind a proxy of HTTP/2. */
+/**
+ * An incoming AppendEntries stream. It is a direct connection, or a grpc-js stream if the peer runs the first
+ * release or connects through an HTTP/2 proxy.
+ */
 interface AppendStream extends Closable {
   onMessage(listener: (message: AppendEntriesRequest) => void): void;
   onClosed(listener: () => void): void;
@@ -65,24 +77,24 @@ interface AppendStream extends Closable {
 }
 
 interface PeerCaller {
-  /** What it has shown, where that is trusted. */
+  /** The caller's TLS client certificate, if it is trusted. */
   readonly certificate?: PeerCertificate;
 }
 
 export interface PeerServiceOptions {
   readonly events: PeerEvents;
   readonly onDefect: OnDefect;
-  /** A peer was heard: if it could not be reached, now is the time to try again. */
+  /** Called when a peer is admitted, so that a disconnected link to that peer can reconnect immediately. */
   readonly onHeard: (peer: BrokerId) => void;
-  /** Hosts under which the brokers of the cluster are known. */
+  /** Returns the known host names of the cluster's brokers. */
   readonly hosts: () => Iterable<string>;
 }
 
 export class PeerService {
   readonly #options: PeerServiceOptions;
-  /** The stream on which each peer's entries arrive, and its replies leave. */
+  /** The incoming AppendEntries stream of each peer, which also carries the replies to that peer. */
   readonly #appendStreams = new Map<BrokerId, AppendStream>();
-  /** All open streams, and the peer that has introduced itself on each. */
+  /** All open streams, each mapped to its peer after the handshake. */
   readonly #streams = new Map<Closable, BrokerId | undefined>();
 
   constructor(options: PeerServiceOptions) {
@@ -91,8 +103,8 @@ export class PeerService {
 
   get handlers(): ServiceHandlers<RaftServiceServer> {
     const { events, onDefect } = this.#options;
-    const unary = { onDefect };
-    const bidi = { onDefect, sendBufferBytesMax: LIMITS.peerBufferBytesMax };
+    const unary: AdapterOptions = { onDefect };
+    const bidi: BidiOptions = { onDefect, sendBufferBytesMax: LIMITS.peerBufferBytesMax };
     const self = events.identity.broker;
     return {
       requestVote: adaptUnary(async ({ sender, votes }, caller) => {
@@ -151,7 +163,10 @@ export class PeerService {
     };
   }
 
-  /** Serves a connection that begins with `APPEND_OPENING`. With TLS its certificate must be trusted. */
+  /**
+   * Serves a direct connection, which starts with `APPEND_OPENING`. With TLS, the socket's certificate must already
+   * have been verified.
+   */
   serveDirect(socket: Socket): void {
     const stream = acceptAppends(socket, (error) => toClientError(error, this.#options.onDefect));
     this.#serveAppends(
@@ -160,17 +175,20 @@ export class PeerService {
     );
   }
 
-  /** Sends replies on the stream that the peer opened; without one they are lost, as on a cut link. */
+  /**
+   * Sends append replies on the stream that the peer opened. If there is no such stream, the replies are dropped,
+   * as in a network partition.
+   */
   sendAppendReplies(to: BrokerId, replies: readonly InGroup<ReplicationReply>[]): void {
     this.#appendStreams.get(to)?.send(repliesToWire(replies), replies.length * REPLY_BYTES);
   }
 
-  /** Ends every stream: they do not end by themselves. */
+  /** Closes all streams, which would otherwise stay open indefinitely. */
   close(): void {
     for (const stream of [...this.#streams.keys()]) stream.close();
   }
 
-  /** Ends every stream that a peer has opened: nothing that it still sends on them arrives (I21). */
+  /** Closes all streams that a peer has opened, so that no further messages on them are delivered (I21). */
   endStreams(peer: BrokerId): void {
     const ended = new BellwetherError('CONNECTION_LOST', `broker ${peer} was disconnected`, {
       metadata: { broker: peer },
@@ -202,7 +220,7 @@ export class PeerService {
         this.#streams.set(stream, from);
         this.#appendStreams.get(from)?.close(superseded());
         this.#appendStreams.set(from, stream);
-        // The greeting tells the peer that it was admitted.
+        // The handshake response tells the peer that it was admitted.
         stream.send({ ...repliesToWire([]), sender: senderOf(events.identity, from) }, SMALL_MESSAGE_BYTES);
       }
       const peer = from;
@@ -220,7 +238,10 @@ export class PeerService {
     });
   }
 
-  /** Confirms each heartbeat of a peer that is reached too; the first one introduces the peer. */
+  /**
+   * Serves a heartbeat stream, whose first message identifies the peer. A heartbeat is confirmed only if this
+   * broker can also reach the peer.
+   */
   #serveHeartbeats(stream: HeartbeatStream): void {
     const { events } = this.#options;
     let from: BrokerId | undefined;
@@ -248,7 +269,7 @@ export class PeerService {
 }
 
 function notTaken(broker: BrokerId, problem: string): BellwetherError {
-  const text = `the caller is not taken for broker ${broker}: ${problem}`;
+  const text = `cannot authenticate the caller as broker ${broker}: ${problem}`;
   return new BellwetherError('CERTIFICATE_REFUSED', text, { metadata: { broker } });
 }
 

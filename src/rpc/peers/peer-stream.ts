@@ -1,12 +1,13 @@
 /**
- * One stream to one peer, on a connection of its own, opened again whenever it breaks. The stream is the
- * connection-loss detector: it ends within milliseconds of a closed socket. A connection that breaks
- * is no word of the process behind it: whoever was told of every reset would elect for nothing. So the loss
- * is told once a new connection is refused, which takes less than a millisecond where the process is gone;
- * a stream that stands again within its grace was never lost.
+ * A stream to one peer on a dedicated connection, which reconnects whenever it fails.
  *
- * The peer may be at one of several addresses; the next one is tried after each failed attempt, so that
- * neither a stale address in the metadata nor a stale one in the flags locks a broker out.
+ * The stream also detects connection loss, because it ends within milliseconds after the socket closes. A broken
+ * connection does not prove that the peer is down, and reporting every reset would cause needless elections. The
+ * loss is therefore reported only if a new connection fails, which takes less than a millisecond if the peer
+ * process has exited. A stream that reconnects within the grace period is not reported as lost.
+ *
+ * A peer can have several addresses. The next address is tried after each failed attempt, so that a stale address
+ * in the cluster metadata or in the command-line flags cannot isolate a broker.
  */
 
 import { LIMITS } from '../../broker/base/limits.js';
@@ -16,61 +17,80 @@ import type { Tls } from '../../security/tls.js';
 import { fromServiceError } from '../../wire/status.js';
 import { probe } from '../../wire/tcp-probe.js';
 
-/** After a stream breaks, a peer that does not accept a TCP connection within this time counts as down. */
+/**
+ * Timeout of the TCP probe that follows a stream failure. A peer that does not accept the connection in this time
+ * is considered down.
+ */
 const PROBE_MS = 10;
-/** A stream gets its next grace no sooner: one that breaks again and again carries nothing. */
+/**
+ * Minimum interval between grace periods. A stream that fails more often than this is unusable and is reported as
+ * lost immediately.
+ */
 const GRACE_SPACING_MS = 1_000;
 /**
- * Pause after a stream was lost: the peer is dead more often than not, and its groups' elections need this
- * process now. A peer that comes back announces itself and is dialled at once.
+ * Delay before reconnecting after a stream is lost. The peer is probably down, and the resulting leader elections
+ * take priority. A peer that restarts contacts this broker, which then reconnects immediately.
  */
 const LOST_MS = 100;
-/** Pause before the first new attempt otherwise, and the longest one. */
+/** Initial and maximum reconnect backoff after a failed connection attempt. */
 const REDIAL_MS_MIN = 20;
 const REDIAL_MS_MAX = 500;
 const REDIAL_FACTOR = 1.6;
 /**
- * An attempt that has not been answered by then is given up: the address may swallow packets. The next one gets twice as
- * long, as brokers that are busy with each other's handshakes would else begin them again and again.
+ * Initial and maximum timeout of a connection attempt, needed because packets to the address may be dropped
+ * silently. The timeout doubles after each expiry. Otherwise, brokers that are overloaded with handshakes would
+ * keep restarting them.
  */
 const DIAL_TIMEOUT_MS_MIN = 1_000;
 const DIAL_TIMEOUT_MS_MAX = 8_000;
 
-/** One attempt: a bidirectional call with its connection. */
+/** A bidirectional call and its connection, created for one connection attempt. */
 export interface PeerCall<Req, Res> {
-  /** What was given to `send` and has not left yet. The call closes when that passes its bound. */
+  /** Number of bytes passed to `send` and not yet written. The call closes if this exceeds its limit. */
   readonly bufferedBytes: number;
   onMessage(listener: (message: Res) => void): void;
-  /** The listener may be called more than once, and is called after `close` too. */
+  /** Sets the close listener. It may be called more than once, and is also called after `close`. */
   onClosed(listener: (error?: BellwetherError) => void): void;
   send(message: Req): void;
   close(): void;
 }
 
 export interface PeerStreamOptions<Req, Res, Call> {
-  /** HOST:PORT; at least one. */
+  /** Candidate addresses of the peer, as HOST:PORT. Must not be empty. */
   readonly addresses: readonly string[];
-  /** Left out: without TLS. */
+  /** TLS configuration. If omitted, the stream uses plaintext. */
   readonly tls?: Tls | undefined;
   readonly dial: (address: string, tls: Tls | undefined) => Call;
-  /** The first message: introduces this broker. */
+  /** Returns the handshake message, which identifies this broker. */
   readonly hello: () => Req;
-  /** Whether it is the peer that answers. Another broker at its address counts as none. */
+  /**
+   * Returns whether the first response came from the expected peer. A response from a different broker counts as a
+   * failed attempt.
+   */
   readonly admits: (first: Res) => boolean;
-  /** The peer's first answer: it admitted us. Also when a stream broke and was opened again in its grace. */
+  /**
+   * Called with the peer's handshake response, which means that the peer admitted this broker. Also called when the
+   * stream reconnects within its grace period.
+   */
   readonly onOpened: (first: Res) => void;
   readonly onMessage: (message: Res) => void;
-  /** The open stream broke, and a process listens at the peer: `onOpened` or `onClosed` follows soon. */
+  /**
+   * Called when the open stream failed but the peer still accepts TCP connections. `onOpened` or `onClosed` follows
+   * shortly.
+   */
   readonly onRenewing?: () => void;
-  /** The open stream broke, or one of the two above threw, and it could not be opened again at once. */
+  /**
+   * Called when the open stream failed and could not be reopened immediately, or when `onOpened` or `onMessage`
+   * threw an exception.
+   */
   readonly onClosed: (error: BellwetherError | undefined) => void;
-  /** An attempt failed before the stream was open. */
+  /** Called when a connection attempt fails before the stream is open. */
   readonly onRefused?: (error: BellwetherError) => void;
 }
 
 type Phase = 'idle' | 'dialling' | 'open' | 'probing' | 'waiting' | 'closed';
 
-/** A stream that broke and may stand again soon. */
+/** State of a failed stream during the grace period in which it may reconnect. */
 interface Doubt {
   readonly error: BellwetherError | undefined;
   readonly grace: NodeJS.Timeout;
@@ -79,7 +99,7 @@ interface Doubt {
 export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
   readonly #options: PeerStreamOptions<Req, Res, Call>;
   #addresses: readonly string[];
-  /** Which of them is tried, modulo their number. */
+  /** Index of the address to try, modulo the number of addresses. */
   #candidate = 0;
   #phase: Phase = 'idle';
   #call: Call | undefined;
@@ -87,7 +107,7 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
   #dialTimeoutMs = DIAL_TIMEOUT_MS_MIN;
   #timer: NodeJS.Timeout | undefined;
   #doubt: Doubt | undefined;
-  /** When the last grace began. */
+  /** Start time of the most recent grace period. */
   #graceMs = -Infinity;
   #endProbe = (): void => undefined;
 
@@ -96,7 +116,7 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
     this.#addresses = options.addresses;
   }
 
-  /** Undefined while the stream is not open. */
+  /** The current call, or undefined if the stream is not open. */
   get call(): Call | undefined {
     return this.#phase === 'open' ? this.#call : undefined;
   }
@@ -105,14 +125,14 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
     if (this.#phase === 'idle') this.#dial();
   }
 
-  /** Where to dial from now on; an open stream stays. */
+  /** Sets the addresses for future connection attempts. An open stream is not affected. */
   setAddresses(addresses: readonly string[]): void {
     const current = this.#addresses[this.#candidate % this.#addresses.length] ?? '';
     this.#addresses = addresses;
     this.#candidate = Math.max(0, addresses.indexOf(current));
   }
 
-  /** Tries at once instead of at the end of the pause, and again soon: the peer has just been heard. */
+  /** Resets the backoff and reconnects immediately. Called when a message from the peer shows that it is alive. */
   kick(): void {
     this.#redialMs = REDIAL_MS_MIN;
     if (this.#phase === 'waiting' || this.#phase === 'probing') this.#dial();
@@ -131,7 +151,7 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
     this.#endProbe();
     const { dial, hello, tls } = this.#options;
     this.#phase = 'dialling';
-    // While a cluster moves to TLS, every other round of its addresses is tried without.
+    // During a migration to TLS, passes over the address list alternate between TLS and plaintext.
     const round = Math.floor(this.#candidate / this.#addresses.length);
     const isPlain = tls?.allowsPlaintext === true && round % 2 === 1;
     const call = dial(this.#address, isPlain ? undefined : tls);
@@ -153,7 +173,7 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
         else if (this.#phase === 'dialling') this.#opened(message);
         else if (this.#phase === 'open') this.#options.onMessage(message);
       } catch (error) {
-        // A peer that makes no sense costs its stream, never this process.
+        // An invalid message from the peer closes the stream and must not crash the process.
         end(fromServiceError(error), true);
       }
     });
@@ -190,7 +210,10 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
     if (error !== undefined) this.#options.onRefused?.(error);
   }
 
-  /** The open stream broke: a TCP connection shows whether the peer lives. */
+  /**
+   * Starts the grace period after the open stream has failed, and uses a TCP probe to check whether the peer is
+   * alive.
+   */
   #probe(error: BellwetherError | undefined): void {
     this.#phase = 'probing';
     this.#graceMs = performance.now();
@@ -207,7 +230,10 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
     });
   }
 
-  /** The stream that broke does not stand again: tells of it, once. An attempt on its way may yet succeed. */
+  /**
+   * Ends the grace period and reports the stream as lost, at most once. A connection attempt in progress may still
+   * succeed.
+   */
   #lost(): void {
     const doubt = this.#doubt;
     if (doubt === undefined) return;
@@ -227,11 +253,11 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
 
   get #address(): string {
     const address = this.#addresses[this.#candidate % this.#addresses.length];
-    invariant(address !== undefined, 'a peer has an address to be dialled');
+    invariant(address !== undefined, 'a peer must have at least one address');
     return address;
   }
 
-  /** Dials after about `ms`. */
+  /** Schedules a connection attempt after `ms` milliseconds, with 20% jitter. */
   #after(ms: number): void {
     this.#timer = setTimeout(
       () => {

@@ -1,4 +1,6 @@
-/** The gRPC implementation of the broker's peer port: a link to every peer, unary calls beside it. */
+/**
+ * The gRPC implementation of `PeerTransport`. Maintains a link to every peer and makes unary inter-broker calls.
+ */
 import { type CallOptions, type ClientUnaryCall, Metadata, type ServiceError } from '@grpc/grpc-js';
 import type {
   GroupOffset as WireGroupOffset,
@@ -60,7 +62,7 @@ type Call<Res> = (
 
 export class GrpcPeerTransport implements PeerTransport {
   readonly #links = new Map<BrokerId, PeerLink>();
-  /** Addresses of the peers whose link is cut. */
+  /** Addresses of the peers whose links have been cut by `sever`. */
   readonly #severed = new Map<BrokerId, readonly string[]>();
   #events: PeerEvents | undefined;
   #service: PeerService | undefined;
@@ -71,7 +73,7 @@ export class GrpcPeerTransport implements PeerTransport {
     this.#security = security;
   }
 
-  /** Whom it tells what it hears; before that nobody is dialled. */
+  /** Sets the receiver of peer events and the server-side peer service. Must be called before `connect`. */
   start(events: PeerEvents, service: PeerService): void {
     this.#events = events;
     this.#service = service;
@@ -88,7 +90,7 @@ export class GrpcPeerTransport implements PeerTransport {
       known.setAddresses(addresses);
       return;
     }
-    invariant(this.#events !== undefined, 'the transport has started');
+    invariant(this.#events !== undefined, 'the transport must be started');
     const link = new PeerLink(peer, addresses, this.#events, this.#security);
     this.#links.set(peer, link);
     link.start();
@@ -100,7 +102,10 @@ export class GrpcPeerTransport implements PeerTransport {
     this.#service?.endStreams(peer);
   }
 
-  /** Breaks the link to a peer as a broken cable would, for tests of failures; the peer's side is to be cut as well. */
+  /**
+   * Cuts the link to a peer to simulate a network partition in failure tests. The peer's side of the link must be
+   * cut separately.
+   */
   sever(peer: BrokerId): void {
     const link = this.#links.get(peer);
     if (link === undefined) return;
@@ -108,19 +113,19 @@ export class GrpcPeerTransport implements PeerTransport {
     this.#severed.set(peer, link.addresses);
   }
 
-  /** Dials again what was severed. */
+  /** Restores a link that `sever` has cut. */
   mend(peer: BrokerId): void {
     const addresses = this.#severed.get(peer);
     this.#severed.delete(peer);
     if (addresses !== undefined) this.connect(peer, addresses);
   }
 
-  /** Dials a peer at once that was heard while it could not be reached. */
+  /** Reconnects immediately to a disconnected peer that has just contacted this broker. */
   heard(peer: BrokerId): void {
     this.#links.get(peer)?.kick();
   }
 
-  /** What waits for a peer to take it. */
+  /** Returns the number of bytes queued for sending to a peer. */
   queuedBytes(peer: BrokerId): number {
     return this.#links.get(peer)?.queuedBytes ?? 0;
   }
@@ -236,7 +241,7 @@ export class GrpcPeerTransport implements PeerTransport {
   }
 
   get #self(): BrokerId {
-    invariant(this.#events !== undefined, 'the transport has started');
+    invariant(this.#events !== undefined, 'the transport must be started');
     return this.#events.identity.broker;
   }
 
@@ -266,7 +271,8 @@ export class GrpcPeerTransport implements PeerTransport {
     return new Promise((resolve, reject) => {
       call(client, sender, new Metadata(), options, (error, response) => {
         if (error !== null) reject(fromServiceError(error));
-        // What a peer answers that was disconnected meanwhile may be the word of a replaced disk (I21).
+        // Discard the response if the peer was disconnected during the call, because it may come from a replaced
+        // incarnation (I21).
         else if (this.#links.get(to) !== link) reject(lost(to));
         else resolve(response);
       });
@@ -280,7 +286,7 @@ function lost(peer: BrokerId): BellwetherError {
   });
 }
 
-/** What another broker answered for one partition; undefined where the group has committed nothing. */
+/** Converts a peer's committed offset for one partition. Returns undefined if the group has no committed offset. */
 function groupOffsetFromWire(wire: WireGroupOffset): ConsumerGroupOffset | undefined {
   const { offset, generation, committedAtMs, note } = wire;
   if (offset === undefined) return undefined;

@@ -119,14 +119,14 @@ describe('a caller at the listener for brokers', () => {
     const n2 = await open(brokerFiles(await brokerFolder(join(folder, 'n2'), ca, { id: 'n2' })));
     expect(await callAs('n2', n2)).toBe('taken');
     expect(await callAs('n3', n2)).toBe(
-      'CERTIFICATE_REFUSED: the caller is not taken for broker n3: its certificate is that of broker n2',
+      'CERTIFICATE_REFUSED: cannot authenticate the caller as broker n3: its certificate is that of broker n2',
     );
   });
 
   it('is refused with the certificate of a user, with that of another CA, and without any', async () => {
     const user = await userFiles(join(folder, 'user'), ca, 'n2');
     expect(await callAs('n2', await open(user))).toContain('names no host of a broker of this cluster');
-    const unread = /^CERTIFICATE_REFUSED: brokers take calls only from/;
+    const unread = /^CERTIFICATE_REFUSED: the inter-broker listener requires a client certificate/;
     expect(await callAs('n2', await open({ ca: user.ca }))).toMatch(unread);
     const stranger = await userFiles(join(folder, 'stranger'), authority(), 'n2', ca);
     expect(await callAs('n2', await open(stranger))).toMatch(unread);
