@@ -1,6 +1,6 @@
 /**
- * The listener for people and machines: plain HTTP, bounded in what a connection may send, take and hold. It knows nothing of
- * brokers: whoever makes it says what is at which path.
+ * A generic HTTP server that limits the number of connections, the request size and the time that a client may
+ * take. The caller supplies the routes, so this module does not depend on the broker.
  */
 
 import {
@@ -20,29 +20,32 @@ import { listenAt } from '../net/listen.js';
 import { userOfSocket } from '../security/identity.js';
 import type { Tls } from '../security/tls.js';
 
-/** Connections at a time. A further one is closed, and so are those that do nothing. */
+/** Maximum number of open connections. At the limit, the server drops each new connection and closes idle ones. */
 const CONNECTIONS_MAX = 100;
-/** Of a request, with its path. A browser sends along the cookies of all that runs on this machine. */
+/**
+ * Maximum size of the request line and headers. It allows for browsers, which send the cookies of every application
+ * on the same host.
+ */
 const HEADER_BYTES_MAX = 16_384;
-/** For a request to come whole, and for its sender to read a little more of the answer. */
+/** Timeout for receiving a complete request, and for the client to read the next part of the response. */
 const STALL_MS_MAX = 5_000;
 /**
- * Stalls for which a connection may be silent before its request is whole. It ends without a word then: two, so that the
- * sender gets an answer first.
+ * Socket inactivity timeout before a request is complete, as a multiple of the stall timeout. This timeout closes
+ * the connection without a response, so it is 2 to let the request timeout send an error response first.
  */
 const SILENT_STALLS_MAX = 2;
-/** How long a connection may wait for its next request: longer than monitoring does. */
+/** Keep-alive timeout between requests. It is longer than a typical scrape interval. */
 const IDLE_MS_MAX = 75_000;
-/** For what a site works at, before it answers. */
+/** Maximum time that a `Site` may take to produce a response. */
 const WORK_MS_MAX = 90_000;
 
 export interface Answer {
   readonly status: number;
-  /** Default: plain text. */
+  /** Content type. Defaults to plain text. */
   readonly type?: string;
-  /** Others than those of every answer, or instead of them. */
+  /** Headers that are added to the default response headers or override them. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** What comes bit by bit is sent so; it must not be silent for as long as a reader may be. */
+  /** Response body. An async iterable is streamed, and must yield a chunk within each stall timeout. */
   readonly body: string | Uint8Array | AsyncIterable<string>;
 }
 
@@ -50,22 +53,25 @@ export interface HttpCaller {
   readonly address: string;
   /** Whether the connection is encrypted. */
   readonly hasTls: boolean;
-  /** By its certificate. */
+  /** User name from the verified client certificate. */
   readonly user?: string;
-  /** Sent as `authorization: Bearer TOKEN`. */
+  /** Token from the `Authorization: Bearer TOKEN` header. */
   readonly token?: string;
 }
 
-/** What answers a GET. */
+/** Handler for GET and HEAD requests to one path. */
 export interface Route {
-  /** For everybody; else only for users, where the listener speaks TLS and so can tell who they are. */
+  /**
+   * Whether the route is available without authentication. Otherwise a TLS listener serves it only to authenticated
+   * users.
+   */
   readonly isOpen?: boolean;
-  /** Whether the caller has a right to it; undefined while rights do not hold. */
+  /** Returns whether the caller may access the route, or undefined if authorization is disabled. */
   readonly allows?: (caller: HttpCaller) => boolean | undefined;
   readonly answer: () => Answer;
 }
 
-/** By path. */
+/** Routes, keyed by URL path. */
 export type Routes = Readonly<Record<string, Route>>;
 
 export interface HttpRequest {
@@ -74,13 +80,13 @@ export interface HttpRequest {
   readonly query: URLSearchParams;
   readonly headers: IncomingHttpHeaders;
   readonly caller: HttpCaller;
-  /** Aborted once nobody waits for the answer. */
+  /** Aborted when the response is closed, for example because the client has disconnected. */
   readonly signal: AbortSignal;
-  /** What was sent with it; undefined where that is more than `bytesMax`. To be read once. */
+  /** Reads the request body. Returns undefined if the body is larger than `bytesMax`. Call it at most once. */
   body(bytesMax: number): Promise<Buffer | undefined>;
 }
 
-/** Answers all that is asked at its paths, by any method. It says by itself who may ask. */
+/** Handler for requests of any method to a set of paths. A site performs its own access control. */
 export interface Site {
   covers(path: string): boolean;
   answer(request: HttpRequest): Promise<Answer>;
@@ -88,9 +94,9 @@ export interface Site {
 
 export interface HttpServerOptions {
   readonly onDefect: (error: unknown) => void;
-  /** Undefined: without TLS. */
+  /** TLS configuration. If undefined, the server uses plain HTTP. */
   readonly tls?: Tls | undefined;
-  /** Other bounds than those above. */
+  /** Maximum number of open connections. Defaults to `CONNECTIONS_MAX`. */
   readonly connectionsMax?: number;
   readonly stallMsMax?: number;
 }
@@ -121,17 +127,17 @@ export class HttpServer {
     this.#server = server;
   }
 
-  /** Connections that are open. */
+  /** Number of open connections. */
   get connections(): number {
     return this.#connections;
   }
 
-  /** As `listenAt`. */
+  /** Starts listening on HOST:PORT and returns the bound port. See `listenAt` for errors. */
   listen(address: string): Promise<number> {
     return listenAt(this.#server, address);
   }
 
-  /** Other routes from now on, and a site beside them. */
+  /** Replaces the routes and the optional site that the server serves. */
   serve(routes: Routes, site?: Site): void {
     this.#routes = routes;
     this.#site = site;
@@ -151,7 +157,7 @@ export class HttpServer {
       site === undefined
         ? send(request, response, this.#answerTo(request))
         : this.#answerOf(site, request, response);
-    // Whoever asked has gone, or does not read.
+    // The client has disconnected or has stopped reading.
     sent.catch(() => response.destroy());
   }
 
@@ -169,29 +175,32 @@ export class HttpServer {
 
   #defect(error: unknown): Answer {
     this.#onDefect(error);
-    return { status: 500, body: 'the broker met a defect; its log has the details\n' };
+    return {
+      status: 500,
+      body: 'the broker encountered an internal error; see the broker log for details\n',
+    };
   }
 
   #answerTo(request: IncomingMessage): Answer {
     const { method, headers, socket } = request;
     if (method !== 'GET' && method !== 'HEAD') {
-      return { status: 405, body: 'only GET and HEAD are served here\n' };
+      return { status: 405, body: 'method not allowed; use GET or HEAD\n' };
     }
     if (headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0) {
-      return { status: 413, body: 'a request has no body here\n' };
+      return { status: 413, body: 'the request must not have a body\n' };
     }
     const path = pathOf(request);
     const route = Object.hasOwn(this.#routes, path) ? this.#routes[path] : undefined;
     if (route === undefined) {
       return {
         status: 404,
-        body: `there is nothing at this path; try ${Object.keys(this.#routes).join(', ')}\n`,
+        body: `path not found; available paths: ${Object.keys(this.#routes).join(', ')}\n`,
       };
     }
     const caller = callerOf(socket, headers.authorization);
     const isKnown = !caller.hasTls || caller.user !== undefined;
     if (!(route.isOpen ?? route.allows?.(caller) ?? isKnown)) {
-      const body = 'show the certificate, or the token, of a user of this cluster who may see this\n';
+      const body = 'access denied; provide the client certificate or token of an authorized user\n';
       return { status: 403, body };
     }
     try {
@@ -214,7 +223,7 @@ async function send(request: IncomingMessage, response: ServerResponse, answer: 
     ...(bytes instanceof Uint8Array && { 'content-length': bytes.length }),
     'cache-control': 'no-store',
     'x-content-type-options': 'nosniff',
-    // Nobody reads what else comes of a request that was refused.
+    // Close the connection after a client error, because the rest of the request is not read.
     ...(status >= 400 && status < 500 && { connection: 'close' }),
     ...(status === 405 && { allow: 'GET, HEAD' }),
     ...headers,
@@ -237,7 +246,8 @@ function requestOf(request: IncomingMessage, signal: AbortSignal): HttpRequest {
       if (Number(headers['content-length'] ?? 0) > bytesMax) return undefined;
       const chunks: Buffer[] = [];
       let bytes = 0;
-      // Whoever sends too much is told so: the connection must outlive the loop.
+      // Keep the socket open if the loop exits early, so that a client whose body is too large receives the error
+      // response.
       const sent: AsyncIterable<Buffer> = request.iterator({ destroyOnReturn: false });
       for await (const chunk of sent) {
         bytes += chunk.length;

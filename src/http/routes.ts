@@ -1,4 +1,4 @@
-/** What a broker tells by HTTP: the two probes, and its metrics. */
+/** The HTTP endpoints of a broker: the liveness probe, the readiness probe and the metrics. */
 
 import type { Census } from '../broker/census.js';
 import type { Registry } from '../metrics/registry.js';
@@ -6,19 +6,23 @@ import type { Route, Routes } from './http-server.js';
 
 const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
-/** That it answers says it all: a restart mends neither a lost quorum nor a full disk. */
+/** Liveness probe. It always succeeds, because restarting the broker does not fix a lost quorum or a full disk. */
 const livez: Route = { isOpen: true, answer: () => ({ status: 200, body: 'ok\n' }) };
 
-/** While a broker reads its data folder, which takes as long as it takes. */
+/** Routes that are served while the broker recovers its data directory, which has no time limit. */
 export const STARTING_ROUTES: Routes = {
   '/livez': livez,
   '/readyz': {
     isOpen: true,
-    answer: () => ({ status: 503, body: 'STARTING: it reads its data folder\n' }),
+    answer: () => ({ status: 503, body: 'STARTING: the broker is loading its data directory\n' }),
   },
 };
 
-/** @param mayMonitor - As `Route.allows`, of the metrics. */
+/**
+ * Returns the routes of a running broker.
+ *
+ * @param mayMonitor - Authorization check for `/metrics`. See `Route.allows`.
+ */
 export function brokerRoutes(
   census: Pick<Census, 'unreadyCauses'>,
   registry: Registry,

@@ -1,6 +1,6 @@
 /**
- * A folder with a CA and what it has signed: ca.crt and ca.key, brokers/ID as `--tls-dir` takes it, users/NAME as clients
- * take it.
+ * Manages a directory that holds a CA and the certificates that it has issued. The CA is in ca.crt and ca.key,
+ * brokers/ID is a broker's `--tls-dir`, and users/NAME holds a client's files.
  */
 
 import { access, mkdir, readFile, rename, writeFile } from 'node:fs/promises';
@@ -14,28 +14,33 @@ import {
 } from './make-certificate.js';
 
 export const AUTHORITY_DAYS = 3_650;
-/** Of a certificate that its owner is to renew. */
+/** Default validity period of broker and user certificates, in days. */
 export const DAYS_DEFAULT = 730;
 
-/** The files that a client needs, as `connect` takes them. */
+/** Paths of a client's TLS files, in the format that `connect` accepts. */
 export interface UserFiles {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
 }
 
-/** Where the certificate of a broker is. */
+/** Returns the directory that holds a broker's certificate. */
 export function brokerFolder(directory: string, id: string): string {
   return join(directory, 'brokers', id);
 }
 
-/** Where the certificate of a user is. */
+/** Returns the paths of a user's certificate, private key and CA certificate. */
 export function userFiles(directory: string, name: string): UserFiles {
   const folder = join(directory, 'users', name);
   return { ca: join(folder, 'ca.crt'), cert: join(folder, 'user.crt'), key: join(folder, 'user.key') };
 }
 
-/** Makes the CA. @throws BellwetherError TLS_FILES_UNUSABLE when there is one: what it has signed would be worth nothing. */
+/**
+ * Creates the CA.
+ *
+ * @throws BellwetherError TLS_FILES_UNUSABLE if a CA already exists. Replacing it would invalidate all issued
+ * certificates.
+ */
 export async function initAuthority(directory: string): Promise<void> {
   const { certificate, key } = makeAuthority(AUTHORITY_DAYS);
   try {
@@ -43,15 +48,16 @@ export async function initAuthority(directory: string): Promise<void> {
     await writeFile(join(directory, 'ca.key'), key, { mode: 0o600, flag: 'wx' });
     await writeFile(join(directory, 'ca.crt'), certificate);
   } catch (error) {
-    throw unusable(directory, 'cannot take a new CA', error);
+    throw unusable(directory, 'cannot be initialized with a new CA', error);
   }
 }
 
 /**
- * Makes the certificate of a broker, or renews it.
+ * Issues or renews a broker certificate.
  *
- * @param hosts - Where others reach it, host names and addresses.
- * @returns Its folder. @throws BellwetherError TLS_FILES_UNUSABLE when there is no CA in `directory`.
+ * @param hosts - Host names and IP addresses that clients and peers use to connect to the broker.
+ * @returns The directory that holds the certificate.
+ * @throws BellwetherError TLS_FILES_UNUSABLE if `directory` contains no CA.
  */
 export async function addBroker(
   directory: string,
@@ -65,7 +71,11 @@ export async function addBroker(
   return folder;
 }
 
-/** Makes the certificate of a user, or renews it. @throws BellwetherError as `addBroker`. */
+/**
+ * Issues or renews a user certificate.
+ *
+ * @throws BellwetherError TLS_FILES_UNUSABLE if `directory` contains no CA.
+ */
 export async function addUser(directory: string, name: string, days = DAYS_DEFAULT): Promise<UserFiles> {
   const authority = await readAuthority(directory);
   const files = userFiles(directory, name);
@@ -74,9 +84,10 @@ export async function addUser(directory: string, name: string, days = DAYS_DEFAU
 }
 
 /**
- * Makes what is not there yet of a CA, certificates for brokers of this machine, and one for the user "admin".
+ * Creates a CA, certificates for brokers on localhost, and a certificate for the user "admin". Existing ones are
+ * reused.
  *
- * @returns The files of that user.
+ * @returns The TLS files of the user "admin".
  */
 export async function localCertificates(directory: string, brokers: readonly string[]): Promise<UserFiles> {
   const isThere = (path: string): Promise<boolean> =>
@@ -100,7 +111,7 @@ async function readAuthority(directory: string): Promise<CertificateAndKey> {
       key: await readFile(join(directory, 'ca.key'), 'utf8'),
     };
   } catch (error) {
-    throw unusable(directory, 'has no CA that can sign', error);
+    throw unusable(directory, 'does not contain a readable CA certificate and key', error);
   }
 }
 
@@ -120,7 +131,7 @@ async function write(
   }
 }
 
-/** Whole or not at all, as somebody may read it now; for nobody else's eyes. */
+/** Replaces a file atomically, because another process may be reading it. Only the owner can read the new file. */
 async function replace(path: string, text: string): Promise<void> {
   await writeFile(`${path}.new`, text, { mode: 0o600 });
   await rename(`${path}.new`, path);

@@ -1,4 +1,4 @@
-/** The few forms of DER (ITU-T X.690) that a certificate is made of. */
+/** Encodes the subset of ASN.1 DER (ITU-T X.690) that X.509 certificates need. */
 
 const TAG = {
   integer: 0x02,
@@ -11,8 +11,9 @@ const TAG = {
   sequence: 0x30,
   set: 0x31,
 };
-/** Added to the number of a field that has no type; and where it holds other elements. */
+/** Identifier bit for the context-specific tag class. */
 const CONTEXT = 0x80;
+/** Identifier bit for an element that contains other elements. */
 const CONSTRUCTED = 0x20;
 
 function element(tag: number, ...content: readonly Uint8Array[]): Buffer {
@@ -28,17 +29,25 @@ export const octets = (...content: readonly Uint8Array[]): Buffer => element(TAG
 export const utf8 = (text: string): Buffer => element(TAG.utf8, Buffer.from(text));
 export const TRUE: Buffer = Buffer.of(0x01, 0x01, 0xff);
 
-/** @param bytes - Of a positive number, the highest first, without a zero in front. */
+/**
+ * Encodes an INTEGER.
+ *
+ * @param bytes - A positive number in big-endian order, without leading zeros.
+ */
 export function integer(bytes: Uint8Array): Buffer {
   return element(TAG.integer, (bytes[0] ?? 0) < CONTEXT ? bytes : Buffer.concat([Buffer.of(0), bytes]));
 }
 
-/** @param unused - Bits at the end that do not count. */
+/**
+ * Encodes a BIT STRING.
+ *
+ * @param unused - Number of unused bits in the last byte.
+ */
 export function bits(bytes: Uint8Array, unused = 0): Buffer {
   return element(TAG.bits, Buffer.of(unused), bytes);
 }
 
-/** An object identifier, such as 2.5.4.3. */
+/** Encodes an OBJECT IDENTIFIER given in dotted notation, such as 2.5.4.3. */
 export function oid(dotted: string): Buffer {
   const [first = 0, second = 0, ...rest] = dotted.split('.').map(Number);
   return element(TAG.oid, Buffer.from([40 * first + second, ...rest.flatMap(base128)]));
@@ -52,14 +61,14 @@ function base128(number: number): number[] {
   return digits;
 }
 
-/** As RFC 5280 wants it: with two digits of the year before 2050. */
+/** Encodes a date according to RFC 5280: UTCTime (two-digit year) before 2050, and GeneralizedTime from 2050. */
 export function time(date: Date): Buffer {
   const digits = `${date.toISOString().slice(0, 19).replace(/[-:T]/g, '')}Z`;
   if (date.getUTCFullYear() >= 2050) return element(TAG.generalizedTime, Buffer.from(digits));
   return element(TAG.utcTime, Buffer.from(digits.slice(2)));
 }
 
-/** A field that has a number instead of a type; `isConstructed` where it holds other elements. */
+/** Encodes a field with a context-specific tag. Set `isConstructed` if the field contains other elements. */
 export function field(number: number, isConstructed: boolean, ...content: readonly Uint8Array[]): Buffer {
   return element(CONTEXT | (isConstructed ? CONSTRUCTED : 0) | number, ...content);
 }

@@ -1,31 +1,43 @@
 /**
- * Connections before their handshake: those of TLS are bounded in time, as Node tells of one that takes too long and leaves
- * it open, and a server that closes waits for it. Where plain text is let in too, the first byte tells which it is.
+ * Tracks connections that have not completed the TLS handshake, and closes them on timeout or shutdown. Node
+ * reports a handshake timeout but leaves the socket open, which would block the server from closing. If plaintext
+ * is allowed on the same port, the first byte of a connection determines whether it uses TLS.
  */
 
 import type { Socket } from 'node:net';
 import type { Server } from 'node:tls';
 
-/** Longest time for a handshake, and for the first byte. */
+/** Timeout for the TLS handshake, and for receiving the first byte of a connection. */
 export const HANDSHAKE_MS_MAX = 10_000;
 
-/** Type of the record that every client of TLS begins with (RFC 8446, 5.1); neither HTTP/2 nor Kafka begin so. */
+/**
+ * Content type of a TLS handshake record (RFC 8446, 5.1), which is the first byte that a TLS client sends. HTTP/2
+ * and Kafka connections never start with this byte.
+ */
 const HANDSHAKE_RECORD = 22;
 
 export type OnPlaintext = (socket: Socket) => void;
 
 export class Handshakes {
-  /** Connections without a handshake yet, by the port that they come from: TLS gives them another object then. */
+  /**
+   * Sockets with an incomplete handshake. The key is the remote address and port, because TLS wraps the socket in a
+   * new object.
+   */
   readonly #pending = new Map<string, Socket>();
   #isOver = false;
   #plaintextCount = 0;
 
-  /** Connections of plain text that stand. */
+  /** Number of open plaintext connections. */
   get plaintextCount(): number {
     return this.#plaintextCount;
   }
 
-  /** @param onPlaintext - Takes the connections that do not begin with a handshake. Left out: they are ended. */
+  /**
+   * Starts tracking the connections of a TLS server.
+   *
+   * @param onPlaintext - Handler for connections that do not start with a TLS handshake. If omitted, they are
+   * closed.
+   */
   watch(server: Server, onPlaintext?: OnPlaintext): void {
     if (onPlaintext !== undefined) this.#sort(server, onPlaintext);
     server.prependListener('connection', (socket: Socket) => this.#add(socket));
@@ -33,7 +45,9 @@ export class Handshakes {
     server.on('tlsClientError', (_, socket) => socket.destroy());
   }
 
-  /** No more of them: the servers are about to close. */
+  /**
+   * Closes all connections with an incomplete handshake and rejects new ones. Call it before closing the servers.
+   */
   end(): void {
     this.#isOver = true;
     for (const socket of this.#pending.values()) socket.destroy();
@@ -48,13 +62,15 @@ export class Handshakes {
     });
   }
 
-  /** Has the server see a connection only once it has begun a handshake. */
+  /**
+   * Routes each connection by its first byte: TLS handshakes go to the server, and all others go to `onPlaintext`.
+   */
   #sort(server: Server, onPlaintext: OnPlaintext): void {
     const takers = server.listeners('connection');
     server.removeAllListeners('connection');
     server.on('connection', (socket: Socket) => {
       const timer = setTimeout(() => socket.destroy(), HANDSHAKE_MS_MAX).unref();
-      // Whatever it is, "close" follows.
+      // Socket errors can be ignored because a "close" event always follows.
       socket.on('error', () => undefined);
       socket.once('close', () => clearTimeout(timer));
       socket.once('readable', () => {

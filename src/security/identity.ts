@@ -1,22 +1,25 @@
-/** Who somebody is by the certificate that he showed. Only for certificates that were verified. */
+/** Extracts user and broker identities from peer certificates. The certificate must already have been verified. */
 
 import { checkServerIdentity, type PeerCertificate, type TLSSocket } from 'node:tls';
 import { isUserName } from '../base/config.js';
 
 /**
- * The user whom a certificate names: by bellwether://user/NAME, else by its one common name. Undefined for more than one
- * name, for a name that no user can have, and for the certificate of a broker.
+ * Returns the user name in a certificate, taken from the URI bellwether://user/NAME or else from the common name.
+ * Returns undefined if the certificate has several names or an invalid user name, or if it is a broker certificate.
  */
 export function userOf(certificate: PeerCertificate): string | undefined {
   const own = namesIn(certificate, 'bellwether://');
-  // Several common names come as a list, whatever the type says.
+  // Node returns multiple common names as an array, although the declared type is string.
   const names: unknown[] =
     own.length === 0 ? [certificate.subject.CN] : own.map((name) => /^user\/(.*)$/.exec(name)?.[1]);
   const [name] = names;
   return names.length === 1 && typeof name === 'string' && isUserName(name) ? name : undefined;
 }
 
-/** The user at the other end of a connection; undefined for somebody unknown. To be read once it stands. */
+/**
+ * Returns the user that the client certificate identifies, or undefined if there is none. Call it after the
+ * handshake.
+ */
 export function userOfSocket(socket: TLSSocket): string | undefined {
   if (!socket.authorized) return undefined;
   const certificate = socket.getPeerCertificate();
@@ -24,8 +27,11 @@ export function userOfSocket(socket: TLSSocket): string | undefined {
 }
 
 /**
- * Why a certificate does not show that its owner is the broker `id`; undefined when it does. It must say so by
- * bellwether://broker/ID, or else name one of `hosts`, under which the brokers of the cluster are known.
+ * Checks that a certificate identifies the broker `id`. Returns the reason if it does not, and undefined if it
+ * does.
+ *
+ * The certificate must contain the URI bellwether://broker/ID. A certificate without broker URIs must instead be
+ * valid for one of `hosts`, the hosts of the cluster's brokers.
  */
 export function brokerProblem(
   certificate: PeerCertificate,
@@ -34,17 +40,17 @@ export function brokerProblem(
 ): string | undefined {
   const ids = brokersOf(certificate);
   if (ids.length > 0) {
-    return ids.includes(id) ? undefined : `its certificate is that of broker ${ids.join(', ')}`;
+    return ids.includes(id) ? undefined : `its certificate was issued to broker ${ids.join(', ')}`;
   }
-  // Without such names Node would look at the common name, which may be that of a user.
+  // Without DNS or IP subject alternative names, Node would match the common name, which could be a user name.
   const hasHosts = /(^|, )(DNS|IP Address):/.test(certificate.subjectaltname ?? '');
   for (const host of hosts) {
     if (hasHosts && checkServerIdentity(host, certificate) === undefined) return undefined;
   }
-  return 'its certificate names no host of a broker of this cluster';
+  return 'its certificate does not match the host of any broker in this cluster';
 }
 
-/** Whether a certificate is that of one of the brokers `ids`; see `brokerProblem`. */
+/** Returns whether a certificate identifies one of the brokers in `ids`. See `brokerProblem`. */
 export function isOfBroker(
   certificate: PeerCertificate,
   ids: Iterable<string>,
@@ -53,12 +59,15 @@ export function isOfBroker(
   return [...ids].some((id) => brokerProblem(certificate, id, hosts) === undefined);
 }
 
-/** The brokers that a certificate names by bellwether://broker/ID. */
+/** Returns the broker IDs in a certificate's bellwether://broker/ID URIs. */
 export function brokersOf(certificate: PeerCertificate): string[] {
   return namesIn(certificate, 'bellwether://broker/');
 }
 
-/** What follows `prefix` in the URIs of a certificate. Node puts a name in quotes that could be taken for several. */
+/**
+ * Returns the URI subject alternative names that start with `prefix`, with the prefix removed. Splitting on commas
+ * is safe because Node quotes any name that could be mistaken for several.
+ */
 function namesIn({ subjectaltname = '' }: PeerCertificate, prefix: string): string[] {
   const start = `URI:${prefix}`;
   return subjectaltname

@@ -1,4 +1,4 @@
-/** Makes certificates (RFC 5280): Node reads them, and cannot make any. */
+/** Generates X.509 certificates (RFC 5280). Node can parse certificates but cannot create them. */
 
 import {
   createHash,
@@ -12,7 +12,7 @@ import { isIP } from 'node:net';
 import { bits, field, integer, octets, oid, sequence, set, time, TRUE, utf8 } from './der.js';
 
 const DAY_MS = 86_400_000;
-/** Clocks of other machines may be behind by as much. */
+/** Time by which the start of the validity period is backdated, to tolerate clock skew between hosts. */
 const CLOCK_SKEW_MS = 300_000;
 
 const ECDSA_WITH_SHA256 = sequence(oid('1.2.840.10045.4.3.2'));
@@ -27,10 +27,10 @@ const EXTENSION = {
 };
 const SERVER = oid('1.3.6.1.5.5.7.3.1');
 const CLIENT = oid('1.3.6.1.5.5.7.3.2');
-/** Kinds of subject alternative names. */
+/** ASN.1 tags of the subject alternative name types. */
 const NAME = { dns: 2, uri: 6, ip: 7 };
 
-/** A certificate with its key, both PEM. */
+/** A certificate and its private key, both in PEM format. */
 export interface CertificateAndKey {
   readonly certificate: string;
   readonly key: string;
@@ -42,26 +42,29 @@ interface Subject {
   readonly extensions: readonly Buffer[];
 }
 
-/** One that signs others. Its name is its own, so that it is not taken for the one that it replaces. */
+/**
+ * Creates a self-signed CA. Its common name has a random suffix so that it cannot be confused with a CA that it
+ * replaces.
+ */
 export function makeAuthority(days: number): CertificateAndKey {
   return make(undefined, {
     commonName: `Bellwether CA ${randomBytes(4).toString('hex')}`,
     days,
     extensions: [
       extension(EXTENSION.basicConstraints, true, sequence(TRUE)),
-      // To sign certificates and lists of revoked ones.
+      // Key usage: sign certificates and certificate revocation lists.
       extension(EXTENSION.keyUsage, true, bits(Buffer.of(0b0000_0110), 1)),
     ],
   });
 }
 
-/** For the broker `id`, which others reach under `hosts`, host names and addresses. */
+/** Issues a certificate for the broker `id` that is valid for the host names and IP addresses in `hosts`. */
 export function makeBrokerCertificate(
   authority: CertificateAndKey,
   { id, hosts, days }: { readonly id: string; readonly hosts: readonly string[]; readonly days: number },
 ): CertificateAndKey {
   const names = [field(NAME.uri, false, Buffer.from(`bellwether://broker/${id}`)), ...hosts.map(hostName)];
-  // It calls the other brokers, too.
+  // A broker needs the clientAuth usage too, because it connects to other brokers.
   return make(authority, { commonName: id, days, extensions: leaf(names, [SERVER, CLIENT]) });
 }
 
@@ -76,7 +79,7 @@ export function makeUserCertificate(
 
 function leaf(names: readonly Buffer[], usages: readonly Buffer[]): Buffer[] {
   return [
-    // To sign, which is all that TLS 1.3 needs.
+    // Key usage: digitalSignature, the only one that TLS 1.3 requires.
     extension(EXTENSION.keyUsage, true, bits(Buffer.of(0b1000_0000), 7)),
     extension(EXTENSION.extendedUsage, false, sequence(...usages)),
     extension(EXTENSION.names, false, sequence(...names)),
@@ -90,7 +93,7 @@ function hostName(host: string): Buffer {
 }
 
 function ipv6(host: string): Buffer {
-  // As URL writes it: no IPv4 at its end, and at most one gap.
+  // `URL` normalizes the address, so it has no embedded IPv4 suffix and at most one "::".
   const [head = '', tail] = new URL(`http://[${host}]`).hostname.slice(1, -1).split('::');
   const groups = (part: string): string[] => (part === '' ? [] : part.split(':'));
   const [before, after] = [groups(head), groups(tail ?? '')];
@@ -98,7 +101,10 @@ function ipv6(host: string): Buffer {
   return Buffer.from([...before, ...gap, ...after].map((group) => group.padStart(4, '0')).join(''), 'hex');
 }
 
-/** Signed by `authority`, which `makeAuthority` made; by itself without one. */
+/**
+ * Generates a key pair and a certificate signed by `authority`, which must come from `createAuthority`. Without an
+ * authority, the certificate is self-signed.
+ */
 function make(authority: CertificateAndKey | undefined, subject: Subject): CertificateAndKey {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
   const spki = publicKey.export({ type: 'spki', format: 'der' });

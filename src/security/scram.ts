@@ -1,20 +1,28 @@
-/** The broker's side of SCRAM-SHA-256 (RFC 5802, 7677): a client proves that it has a token, and does not send it. */
+/**
+ * Server side of SCRAM-SHA-256 (RFC 5802, RFC 7677). The client proves that it knows a token without sending it.
+ */
 
 import { createHash, createHmac, pbkdf2Sync, randomBytes, timingSafeEqual } from 'node:crypto';
 
-/** The fewest that Kafka's clients take. Tokens are random: more would make none safer. */
+/**
+ * PBKDF2 iteration count, the minimum that Kafka clients accept. Tokens are random, so a higher count adds no
+ * security.
+ */
 const ITERATIONS = 4_096;
 const KEY_BYTES = 32;
 const SALT_BYTES = 16;
 const NONCE_BYTES = 18;
 
-/** What a proof is checked with, in hex. */
+/** The stored SCRAM credential that verifies a client proof. Both keys are hex-encoded. */
 export interface Verifier {
   readonly storedKey: string;
   readonly serverKey: string;
 }
 
-/** Of its name, so that all tokens of a user have the same one, and nobody learns who is a user. */
+/**
+ * Derives the salt from the user name. All tokens of a user then share one salt, and the challenge does not reveal
+ * whether the user exists.
+ */
 function saltOf(user: string): Buffer {
   return createHash('sha256').update(`bellwether/${user}`).digest().subarray(0, SALT_BYTES);
 }
@@ -29,22 +37,28 @@ function hmac(key: Uint8Array, text: string): Buffer {
   return createHmac('sha256', key).update(text).digest();
 }
 
-/** Header without channel binding, perhaps another name to act for; then the user, the client's nonce, and extensions. */
+/**
+ * Matches the client-first message: a GS2 header without channel binding and with an optional authorization
+ * identity, followed by the user name, the client nonce and any extensions.
+ */
 const FIRST = /^([ny],(?:a=([^,]*))?,)(n=([^,]+),r=([!-+\--~]+)(?:,[^,]+)*)$/;
 const LAST = /^(c=([^,]+),r=([!-+\--~]+)(?:,[^,]+)*),p=([A-Za-z0-9+/=]+)$/;
 
-/** The client's first message was understood. */
+/** The server-first message (`text`) that responds to a valid client-first message. */
 export interface Challenge {
   readonly user: string;
   readonly text: string;
-  /** Checks the client's last message. Returns the verifier that it fits, and what proves the broker; undefined for none. */
+  /**
+   * Verifies the client-final message. Returns the matching verifier and the server-final message with the server
+   * signature, or undefined if no verifier matches.
+   */
   verify<V extends Verifier>(
     message: string,
     verifiers: readonly V[],
   ): { readonly by: V; readonly text: string } | undefined;
 }
 
-/** Undefined for a message that is not understood. */
+/** Parses a client-first message and returns the challenge, or undefined if the message is invalid. */
 export function challenge(message: string): Challenge | undefined {
   const [, header, actsFor, bare, escaped = '', clientNonce = ''] = FIRST.exec(message) ?? [];
   const user = escaped.replaceAll('=2C', ',').replaceAll('=3D', '=');
@@ -57,7 +71,7 @@ export function challenge(message: string): Challenge | undefined {
     verify(last, verifiers) {
       const [, withoutProof, binding = '', nonce = '', proof = ''] = LAST.exec(last) ?? [];
       const isBound = Buffer.from(binding, 'base64').toString() === header;
-      // Old releases of librdkafka repeat their own part of the nonce.
+      // Match only the end of the nonce, because old librdkafka versions repeat the client nonce.
       if (withoutProof === undefined || !isBound || !nonce.endsWith(clientNonce + ownNonce)) return undefined;
       const exchange = `${bare},${text},${withoutProof}`;
       const by = verifiers.find((verifier) => isProof(verifier, exchange, Buffer.from(proof, 'base64')));
@@ -68,7 +82,7 @@ export function challenge(message: string): Challenge | undefined {
   };
 }
 
-/** The proof is the client's key, masked with what only the right stored key gives. */
+/** Verifies a client proof, which is the client key XORed with a signature derived from the stored key. */
 function isProof({ storedKey }: Verifier, exchange: string, proof: Buffer): boolean {
   if (proof.length !== KEY_BYTES) return false;
   const stored = Buffer.from(storedKey, 'hex');

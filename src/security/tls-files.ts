@@ -1,4 +1,7 @@
-/** Reads the certificates and the key that TLS needs, all together, and takes only what fits together. */
+/**
+ * Loads the certificates and private key for TLS as one set, and validates that they are consistent with each
+ * other.
+ */
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
@@ -6,21 +9,23 @@ import { join } from 'node:path';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { BellwetherError } from '../errors/bellwether-error.js';
 
-/** Brokers, the SDK and Kafka's clients of the last years all speak it, and it has no weak ciphers to choose from. */
+/** Requires TLS 1.3. Brokers, the SDK and recent Kafka clients all support it, and it has no weak cipher suites. */
 const VERSIONS = { minVersion: 'TLSv1.3' } as const;
 
 /** Paths of PEM files. */
 export interface TlsFiles {
-  /** Who is trusted to vouch for the other side. Left out: whom Node trusts. */
+  /** CA certificates for verifying the remote side. Defaults to Node's trust store. */
   readonly ca?: string | undefined;
-  /** The same for brokers, where these have a CA of their own; the file may be missing. */
+  /**
+   * CA certificates for verifying brokers, if brokers have a separate CA. If the file does not exist, `ca` is used.
+   */
   readonly peerCa?: string | undefined;
-  /** Shown to the other side, with its key. */
+  /** The certificate to present to the remote side. `key` is its private key. */
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
 }
 
-/** The files of a broker in `--tls-dir`. */
+/** Returns the paths of a broker's TLS files in its `--tls-dir`. */
 export function brokerFiles(directory: string): Record<keyof TlsFiles, string> {
   return {
     ca: join(directory, 'ca.crt'),
@@ -30,22 +35,27 @@ export function brokerFiles(directory: string): Record<keyof TlsFiles, string> {
   };
 }
 
-/** What the files held at one time. */
+/** A snapshot of the contents of the TLS files. */
 export interface TlsSet {
-  /** All that was read: equal for two sets that are the same. */
+  /** The concatenated file contents, used to detect changes. */
   readonly content: string;
-  /** To verify clients, and to verify brokers. */
+  /** TLS options for verifying clients. */
   readonly forClients: SecureContextOptions;
+  /** TLS options for verifying brokers. */
   readonly forBrokers: SecureContextOptions;
-  /** The second one, ready for use: it takes longer to make than a handshake. */
+  /** Secure context built from `forBrokers`. It is cached because creating it takes longer than a handshake. */
   readonly brokerContext: SecureContext;
-  /** The one that is shown. */
+  /** The certificate that is presented to the remote side. */
   readonly certificate: X509Certificate | undefined;
-  /** When the first of the certificates ends, in milliseconds since 1970. */
+  /** Earliest expiration time of all certificates in the set, in milliseconds since the Unix epoch. */
   readonly validUntilMs: number;
 }
 
-/** @throws BellwetherError TLS_FILES_UNUSABLE that names the file, and what is wrong with it. */
+/**
+ * Reads and validates the TLS files.
+ *
+ * @throws BellwetherError TLS_FILES_UNUSABLE with the path of the file and the problem.
+ */
 export async function readTlsFiles(files: TlsFiles): Promise<TlsSet> {
   const [ca, peerCa, cert, key] = await Promise.all([
     read(files.ca),
@@ -57,7 +67,8 @@ export async function readTlsFiles(files: TlsFiles): Promise<TlsSet> {
   const peerAuthorities = peerCa === undefined ? authorities : certificatesIn(files.peerCa, peerCa);
   const own = certificatesIn(files.cert, cert);
   if (own[0] !== undefined) checkKey(files, own[0], key);
-  // A broker shows one certificate to all. Its peers would refuse one that their CA, which is its own, did not sign.
+  // A broker presents the same certificate to clients and peers. Peers trust the same CA as this broker, so they
+  // would reject a certificate that this CA did not sign.
   if (files.peerCa !== undefined) checkIssuer(files, own, peerAuthorities);
   const shown = { ...VERSIONS, cert, key };
   const forBrokers = { ...shown, ca: peerCa ?? ca };
@@ -86,23 +97,23 @@ async function read(path: string | undefined, mayLack = false): Promise<string |
 function certificatesIn(path = '', pem: string | undefined): X509Certificate[] {
   if (pem === undefined) return [];
   const found = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g);
-  if (found === null) throw unusable(path, 'has no certificate in PEM form');
+  if (found === null) throw unusable(path, 'does not contain a PEM certificate');
   try {
     return found.map((each) => new X509Certificate(each));
   } catch (error) {
-    throw unusable(path, 'has a damaged certificate', error);
+    throw unusable(path, 'contains a malformed certificate', error);
   }
 }
 
 function checkKey({ cert, key: path = cert }: TlsFiles, own: X509Certificate, key: string | undefined): void {
-  if (key === undefined) throw unusable(path, 'has no key beside it');
+  if (key === undefined) throw unusable(path, 'has no corresponding private key file');
   let fits: boolean;
   try {
     fits = own.checkPrivateKey(createPrivateKey(key));
   } catch (error) {
-    throw unusable(path, 'has no private key in PEM form that opens without a password', error);
+    throw unusable(path, 'does not contain an unencrypted PEM private key', error);
   }
-  if (!fits) throw unusable(path, `is not the key of ${cert ?? ''}`);
+  if (!fits) throw unusable(path, `does not match the certificate ${cert ?? ''}`);
 }
 
 function checkIssuer(
@@ -113,7 +124,7 @@ function checkIssuer(
   const isVouchedFor = chain.some((each) =>
     authorities.some((authority) => each.checkIssued(authority) && each.verify(authority.publicKey)),
   );
-  if (!isVouchedFor) throw unusable(cert, `is not signed by ${ca ?? ''}, nor by ${peerCa ?? ''}`);
+  if (!isVouchedFor) throw unusable(cert, `is not signed by ${ca ?? ''} or ${peerCa ?? ''}`);
 }
 
 function contextOf({ cert }: TlsFiles, options: SecureContextOptions): SecureContext {

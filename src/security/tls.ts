@@ -1,9 +1,9 @@
 /**
- * TLS for everybody who listens or dials: the certificates in force, followed while their files change.
+ * Provides the active TLS certificates to servers and clients, and reloads them when their files change.
  *
- * Files are compared by content, as Kubernetes swaps them by a link that watching a file does not tell of. A set that
- * does not fit together, such as one that is half written, is left alone until it does; the last good one stays in force.
- * Connections that stand go on with the certificates that they began with.
+ * The files are polled and compared by content, because Kubernetes replaces them by swapping a symlink, which a
+ * file watcher does not report. An inconsistent set, such as a partially written one, is ignored and the last valid
+ * set stays active. Established connections keep the certificates that they started with.
  */
 
 import type { X509Certificate } from 'node:crypto';
@@ -21,13 +21,16 @@ import { BellwetherError } from '../errors/bellwether-error.js';
 import { HANDSHAKE_MS_MAX, Handshakes, type OnPlaintext } from './handshakes.js';
 import { readTlsFiles, type TlsFiles, type TlsSet } from './tls-files.js';
 
-/** Pause between two looks at the files. */
+/** Default interval between checks of the TLS files for changes. */
 const LOOK_MS = 10_000;
 
-/** Everybody is let in and asked for a certificate: whoever shows none that is trusted is nobody, and is told so. */
+/**
+ * Server options that request a client certificate without requiring one. A client without a trusted certificate
+ * completes the handshake unauthenticated, so that it can receive an error response.
+ */
 const ASK = { requestCert: true, rejectUnauthorized: false, handshakeTimeout: HANDSHAKE_MS_MAX } as const;
 
-/** Whose certificates a listener trusts. */
+/** Selects the CA that a listener trusts: the client CA or the broker CA. */
 export type Callers = 'clients' | 'brokers';
 
 export type TlsLog = (
@@ -38,13 +41,13 @@ export type TlsLog = (
 
 export interface TlsOptions {
   readonly log?: TlsLog;
-  /** Pause between two looks at the files in milliseconds. Default 10 s. */
+  /** Interval between checks of the TLS files for changes, in milliseconds. Defaults to 10 s. */
   readonly lookMs?: number;
-  /** See `Tls.allowsPlaintext`. Default false. */
+  /** Whether plaintext connections are allowed too. Defaults to false. See `Tls.allowsPlaintext`. */
   readonly allowPlaintext?: boolean;
 }
 
-/** What a gRPC client needs to dial. */
+/** Credentials and channel options for creating a gRPC client. */
 export interface Dial {
   readonly credentials: ChannelCredentials;
   readonly options: ChannelOptions;
@@ -56,11 +59,11 @@ export class Tls {
   readonly #lookMs: number;
   readonly #followers = new Set<(set: TlsSet) => void>();
   readonly #handshakes = new Handshakes();
-  /** Callers without TLS are let in too, and brokers that do not speak it are dialled without. */
+  /** Whether listeners also accept plaintext connections, and brokers without TLS are contacted in plaintext. */
   readonly allowsPlaintext: boolean;
   #set: TlsSet;
   #timer: NodeJS.Timeout | undefined;
-  /** Why the files that are there now are not in force; empty while they are. */
+  /** Error message of the last failed reload, or empty if the files on disk are active. */
   #problem = '';
 
   private constructor(
@@ -76,32 +79,39 @@ export class Tls {
     this.#lookLater();
   }
 
-  /** @throws BellwetherError TLS_FILES_UNUSABLE */
+  /**
+   * Loads the TLS files and starts polling them for changes.
+   *
+   * @throws BellwetherError TLS_FILES_UNUSABLE
+   */
   static async open(files: TlsFiles, options: TlsOptions = {}): Promise<Tls> {
     return new Tls(files, await readTlsFiles(files), options);
   }
 
-  /** The certificate that is shown; undefined for a client without one. */
+  /** The certificate that is presented to the remote side, or undefined for a client without one. */
   get certificate(): X509Certificate | undefined {
     return this.#set.certificate;
   }
 
-  /** When the first of the certificates in force ends, in milliseconds since 1970. */
+  /** Earliest expiration time of the active certificates, in milliseconds since the Unix epoch. */
   get validUntilMs(): number {
     return this.#set.validUntilMs;
   }
 
-  /** Why the files that are there now are not in force; undefined while they are. */
+  /** Error message of the last failed reload, or undefined if the files on disk are active. */
   get problem(): string | undefined {
     return this.#problem === '' ? undefined : this.#problem;
   }
 
-  /** Connections without TLS that stand now, where they are allowed. */
+  /** Number of open plaintext connections. Always 0 unless plaintext is allowed. */
   get plaintextCount(): number {
     return this.#handshakes.plaintextCount;
   }
 
-  /** Looks at the files now. What is new and good is in force once it resolves. */
+  /**
+   * Reloads the TLS files immediately. If they have changed and are valid, they are active when the promise
+   * resolves.
+   */
   async reload(): Promise<void> {
     try {
       const set = await readTlsFiles(this.#files);
@@ -109,27 +119,33 @@ export class Tls {
       if (set.content === this.#set.content) return;
       this.#set = set;
       for (const follow of this.#followers) follow(set);
-      this.#log('info', 'new certificates are in force', {
+      this.#log('info', 'reloaded the TLS certificates', {
         validUntil: new Date(set.validUntilMs).toISOString(),
       });
     } catch (error) {
       if (!(error instanceof BellwetherError)) throw error;
       if (error.message === this.#problem) return;
       this.#problem = error.message;
-      this.#log('warn', 'the new certificates cannot be used; those before stay in force', {
+      this.#log('warn', 'failed to reload the TLS certificates; the previous certificates remain active', {
         reason: error.message,
       });
     }
   }
 
-  /** Stops to look at the files, and ends what does not speak TLS yet: to be called before the listeners close. */
+  /**
+   * Stops polling the files and closes connections with an incomplete handshake. Call it before closing the
+   * listeners.
+   */
   close(): void {
     this.#handshakes.end();
     clearTimeout(this.#timer);
     this.#timer = undefined;
   }
 
-  /** For a listener of gRPC; its servers are to be watched once it listens. */
+  /**
+   * Returns gRPC server credentials that follow certificate reloads. Once the gRPC server is listening, pass its
+   * underlying TLS servers to `watch`.
+   */
   grpcServer(callers: Callers): ServerCredentials {
     const made = new FollowingCredentials(contextFor(callers, this.#set));
     this.#followers.add((set) => made.follow(contextFor(callers, set)));
@@ -137,9 +153,10 @@ export class Tls {
   }
 
   /**
-   * For a listener of any other protocol: makes its server, and keeps that up to date until it closes.
+   * Creates a TLS server for a protocol other than gRPC, and updates its certificates on each reload until it
+   * closes.
    *
-   * @param onPlaintext - Serves a connection without TLS, where that is allowed.
+   * @param onPlaintext - Handler for plaintext connections, used only if plaintext is allowed.
    */
   server<S extends Server>(
     callers: Callers,
@@ -154,17 +171,24 @@ export class Tls {
     return server;
   }
 
-  /** Bounds how long its handshakes take, and lets plain text in where that is allowed. */
+  /**
+   * Enforces the handshake timeout on a server and, if plaintext is allowed, passes plaintext connections to
+   * `onPlaintext`.
+   */
   watch(server: Server, onPlaintext: OnPlaintext): void {
     this.#handshakes.watch(server, this.allowsPlaintext ? onPlaintext : undefined);
   }
 
-  /** To dial the broker at HOST:PORT, whose certificate must name that host. */
+  /**
+   * Returns the gRPC settings for connecting to the broker at HOST:PORT. The broker's certificate must be valid for
+   * HOST.
+   */
   dial(address: string): Dial {
     const { host } = socketAddress(address);
     const context = this.#set.brokerContext;
     if (isIP(host) === 0) return { credentials: credentials.createFromSecureContext(context), options: {} };
-    // The name that a client asks for at the begin of a handshake cannot be an IP address, so it is another one.
+    // Server Name Indication (SNI) does not allow IP addresses, so send a placeholder name and verify the IP
+    // address separately.
     return {
       credentials: credentials.createFromSecureContext(context, {
         checkServerIdentity: (_, certificate) => checkServerIdentity(host, certificate),
@@ -173,7 +197,10 @@ export class Tls {
     };
   }
 
-  /** As `dial`, for HTTP/2 without grpc-js. */
+  /**
+   * Opens a TLS connection to the broker at HOST:PORT, for HTTP/2 clients that do not use grpc-js. The broker's
+   * certificate must be valid for HOST.
+   */
   connect(address: string): TLSSocket {
     const { host, port } = socketAddress(address);
     return connect({
@@ -195,7 +222,7 @@ export class Tls {
   }
 }
 
-/** To dial HOST:PORT, with TLS where there is any. */
+/** Returns the gRPC settings for connecting to HOST:PORT, with TLS if `tls` is given and in plaintext otherwise. */
 export function dialWith(tls: Pick<Tls, 'dial'> | undefined, address: string): Dial {
   return tls?.dial(address) ?? { credentials: credentials.createInsecure(), options: {} };
 }
@@ -204,7 +231,10 @@ function contextFor(callers: Callers, { forClients, forBrokers }: TlsSet): TlsSe
   return callers === 'clients' ? forClients : forBrokers;
 }
 
-/** grpc-js has none that ask for a certificate without insisting, nor any that keep the versions when they are renewed. */
+/**
+ * Server credentials that support certificate reloads. The built-in grpc-js credentials cannot request a client
+ * certificate without requiring it, and they lose the TLS version settings when certificates are renewed.
+ */
 class FollowingCredentials extends ServerCredentials {
   constructor(context: TlsSet['forClients']) {
     super(ASK, context);

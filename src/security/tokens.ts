@@ -1,8 +1,11 @@
-/** Tokens: secrets by which users show who they are. A broker makes them, hands them out once, and keeps what checks them. */
+/**
+ * Generates and hashes authentication tokens. The broker returns a new token once and stores only values derived
+ * from it.
+ */
 
 import { createHash, randomBytes } from 'node:crypto';
 
-/** So that whoever looks for secrets where none should be knows one. */
+/** Token prefix that lets secret scanners recognize a leaked token. */
 const PREFIX = 'bwt_';
 const SECRET_BYTES = 32;
 
@@ -10,7 +13,10 @@ export function makeToken(): string {
   return PREFIX + randomBytes(SECRET_BYTES).toString('base64url');
 }
 
-/** What is kept of a token. It is as random as a key, so that no slow hash is needed. */
+/**
+ * Returns the hash under which a token is stored. A token has 256 random bits, so a slow password hash is
+ * unnecessary.
+ */
 export function hashOf(token: string): string {
   return createHash('sha256').update(token).digest('hex');
 }

@@ -1,4 +1,4 @@
-/** Joins the console to its broker. It is loaded, and made, when somebody first asks for it. */
+/** Connects the web console to its broker. The console is loaded and created on the first request. */
 
 import { hostname } from 'node:os';
 import type { Broker } from '../broker/broker.js';
@@ -11,7 +11,7 @@ import { identify } from '../service/call/access.js';
 import type { Service } from '../service/service.js';
 import type { ClientState } from '../service/admission/client-state.js';
 
-/** How long the map may take: it is told from memory. */
+/** Timeout for building the cluster map. It is short because the map is built from memory. */
 const MAP_MS_MAX = 1_000;
 
 export interface ConsoleParts {
@@ -23,7 +23,7 @@ export interface ConsoleParts {
   readonly onDefect: (error: unknown) => void;
 }
 
-/** Undefined where nobody shall see it. */
+/** Returns the broker's web console, or undefined if the console is disabled. */
 export function consoleOf(parts: ConsoleParts): BrokerConsole | undefined {
   return parts.config.console === 'off' ? undefined : new BrokerConsole(parts);
 }
@@ -57,7 +57,10 @@ async function make({ broker, clientState, service, config, tls, onDefect }: Con
     import('../client/routing/session.js'),
     import('../client/base/call-options.js'),
   ]);
-  /** The certificates are the broker's, which goes on with them when a client is closed. */
+  /**
+   * A view of the broker's TLS configuration whose `close` does nothing, because the broker still needs it after a
+   * console client closes.
+   */
   const dialler = tls && { dial: (address: string) => tls.dial(address), close: () => undefined };
   const connect: ConsoleOptions['connect'] = ({ user = ANONYMOUS, token }) =>
     clientOf(
@@ -79,7 +82,10 @@ async function make({ broker, clientState, service, config, tls, onDefect }: Con
   });
 }
 
-/** Where TLS tells who is who, or rights hold, unknown callers see nothing. */
+/**
+ * Identifies a console visitor. If authorization is enabled, the visitor needs at least one permission. Otherwise a
+ * TLS listener admits only authenticated visitors, and a plaintext listener admits all.
+ */
 function visitorOf(
   broker: Broker,
   { callers }: ClientState,
@@ -89,7 +95,7 @@ function visitorOf(
   return { user, isAdmitted: hasRights ?? (!caller.hasTls || user !== undefined) };
 }
 
-/** This one first: it is there as long as its console is. */
+/** Returns the peer addresses of all brokers. This broker comes first because it is up whenever its console is. */
 function peerAddresses({ id, peerAddress, cluster }: Broker): string[] {
   const others = [...cluster.state.brokers.values()].filter((other) => other.id !== id);
   return [peerAddress, ...others.map((other) => other.peerAddress)].filter((address) => address !== '');
@@ -100,7 +106,10 @@ function clientAddressOf({ cluster }: Broker, peerAddress: string): string {
   return known?.address ?? peerAddress;
 }
 
-/** Names by which people call this machine, and those that they were told. */
+/**
+ * Returns the host names that the console accepts: localhost, this machine's host name, the hosts of the listen and
+ * advertised addresses, and the configured console hosts.
+ */
 function hostsOf(config: ConsoleParts['config']): ReadonlySet<string> {
   const { httpListen, listen, advertise, outsideAdvertise, consoleHosts = [] } = config;
   const addresses = [httpListen, listen, advertise, outsideAdvertise].filter((each) => each !== undefined);

@@ -1,6 +1,6 @@
 /**
- * What a broker keeps anyway, as metrics. A scrape reads each number and works nothing out: the heartbeats of the broker
- * wait behind it.
+ * Exposes counts that the broker already maintains as gauges. A scrape only reads these values and computes
+ * nothing, because it runs on the event loop and would delay heartbeats.
  */
 
 import type { Broker } from '../broker/broker.js';
@@ -15,9 +15,9 @@ export interface GaugeParts {
   readonly streams: ClientStreams;
   readonly census: Census;
   readonly journal: Journal;
-  /** Open connections of each listener. */
+  /** Functions that return the number of open connections, keyed by listener name. */
   readonly connections: Readonly<Record<string, () => number>>;
-  /** Bytes that wait in this process for a peer. */
+  /** Returns the number of bytes queued in this process for sending to a peer. */
   readonly queuedBytes: (peer: string) => number;
 }
 
@@ -32,48 +32,60 @@ export function addBrokerGauges(parts: GaugeParts): void {
   addTopics(registry, parts);
 }
 
-/** Each broker tells what it knows of the whole cluster. */
+/** Returns the cluster-wide gauges. Every broker reports them from its own view of the cluster. */
 function clusterGauges({ census }: GaugeParts): Gauge[] {
   return [
-    ['cluster_partitions', 'Partitions of the cluster.', () => census.counts.partitions],
-    ['cluster_leaderless_partitions', 'Partitions that nobody leads.', () => census.counts.leaderless],
+    ['cluster_partitions', 'Number of partitions in the cluster.', () => census.counts.partitions],
+    [
+      'cluster_leaderless_partitions',
+      'Number of partitions without a leader.',
+      () => census.counts.leaderless,
+    ],
     [
       'cluster_under_min_insync_partitions',
-      'Partitions with fewer replicas in sync than min_insync_replicas.',
+      'Number of partitions with fewer in-sync replicas than min_insync_replicas.',
       () => census.counts.underMinInsync,
     ],
     [
       'cluster_under_replicated_partitions',
-      'Partitions with a replica that is not in sync.',
+      'Number of partitions with at least one out-of-sync replica.',
       () => census.counts.underReplicated,
     ],
     [
       'cluster_not_preferred_partitions',
-      'Partitions that another broker leads than the preferred one.',
+      'Number of partitions whose leader is not the preferred leader.',
       () => census.counts.notPreferred,
     ],
-    ['cluster_reassignments', 'Partitions that are being moved.', () => census.counts.reassignments],
+    [
+      'cluster_reassignments',
+      'Number of partition reassignments in progress.',
+      () => census.counts.reassignments,
+    ],
   ];
 }
 
 function ownGauges({ broker, streams, census }: GaugeParts): Gauge[] {
   const { metrics } = broker;
   return [
-    ['controller', '1 where this broker leads the cluster metadata.', () => leadsMetadata(broker)],
-    ['ready', 'As /readyz.', () => census.unreadyCauses.length === 0],
+    ['controller', '1 if this broker is the active controller, otherwise 0.', () => leadsMetadata(broker)],
+    [
+      'ready',
+      '1 if the broker is ready, as reported by /readyz, otherwise 0.',
+      () => census.unreadyCauses.length === 0,
+    ],
     [
       'replicas_catching_up',
-      'Replicas of this broker that are not in sync with their leader.',
+      'Number of replicas on this broker that are not in sync with their leader.',
       () => census.counts.catchingUp,
     ],
     [
       'unanswered_bytes',
-      'Record batches that were taken from clients and not answered yet.',
+      'Bytes of record batches in produce requests that are awaiting a response.',
       () => streams.unansweredBytes,
     ],
     [
       'series_dropped',
-      'Topics, and pairs of consumer group and topic, that are told as _other.',
+      'Number of topics and consumer group/topic pairs that exceed the series limit and are reported as _other.',
       () => metrics.topics.dropped + census.counts.dropped,
     ],
   ];
@@ -86,15 +98,23 @@ function leadsMetadata({ cluster }: Broker): boolean {
 function diskGauges({ broker, journal }: GaugeParts): Gauge[] {
   const { space } = broker.disk;
   return [
-    ['disk_free_bytes', 'What is free on the disk of the data folder.', () => space.freeBytes],
-    ['disk_reserve_bytes', 'Records are refused while less is free.', () => space.keptBytes],
-    ['refusing_writes', '1 while records are refused, as the disk has no room.', () => space.isShort],
+    ['disk_free_bytes', 'Free bytes on the disk that holds the data directory.', () => space.freeBytes],
+    [
+      'disk_reserve_bytes',
+      'Minimum free disk space in bytes. Below it, the broker rejects produce requests.',
+      () => space.keptBytes,
+    ],
+    [
+      'refusing_writes',
+      '1 if the broker is rejecting produce requests because disk space is low, otherwise 0.',
+      () => space.isShort,
+    ],
     [
       'ballast_used',
-      '1 while the room that is kept for a full disk is not whole.',
+      '1 if the ballast file, which reserves space for when the disk is full, is below its full size, otherwise 0.',
       () => journal.ballastMissing > 0,
     ],
-    ['journal_queued_bytes', 'What waits for the disk.', () => journal.pendingBytes],
+    ['journal_queued_bytes', 'Bytes waiting to be written to the journal.', () => journal.pendingBytes],
   ];
 }
 
@@ -110,30 +130,38 @@ function addStates(registry: Registry, { broker, streams, census, connections }:
       Object.entries(read()).map(([state, value]) => ({ labels: { [label]: state }, value })),
     );
   };
-  registry.keptSeries('gauge', 'build_info', 'Release of this broker, and of its Node.', () => [
-    { labels: { version: broker.options.version, node: process.version }, value: 1 },
-  ]);
-  add('cluster_brokers', 'Brokers of the cluster, heard by this one or silent.', 'state', () => {
-    const ids = [...broker.cluster.state.brokers.keys()];
-    const heard = ids.filter((id) => broker.isAlive(id)).length;
-    return { heard, silent: ids.length - heard };
-  });
-  add('unready_reason', '1 for each reason why this broker is not ready.', 'reason', () => {
+  registry.keptSeries(
+    'gauge',
+    'build_info',
+    'Always 1. The labels give the Bellwether and Node.js versions of this broker.',
+    () => [{ labels: { version: broker.options.version, node: process.version }, value: 1 }],
+  );
+  add(
+    'cluster_brokers',
+    'Number of brokers in the cluster that this broker considers alive (heard) or unreachable (silent).',
+    'state',
+    () => {
+      const ids = [...broker.cluster.state.brokers.keys()];
+      const heard = ids.filter((id) => broker.isAlive(id)).length;
+      return { heard, silent: ids.length - heard };
+    },
+  );
+  add('unready_reason', '1 for each reason that this broker is not ready, otherwise 0.', 'reason', () => {
     const reasons = new Set<string>(census.unreadyCauses.map(({ reason }) => reason));
     return Object.fromEntries(
       [...UNREADY_REASONS, 'CATCHING_UP'].map((reason) => [reason, Number(reasons.has(reason))]),
     );
   });
-  add('replicas', 'Replicas of partitions on this broker.', 'role', () => {
+  add('replicas', 'Number of partition replicas on this broker, by role.', 'role', () => {
     const { leaders, followers } = census.counts;
     return { leader: leaders, follower: followers };
   });
-  add('streams', 'Open streams of clients.', 'kind', () => ({
+  add('streams', 'Number of open client streams, by kind.', 'kind', () => ({
     produce: streams.produce.count,
     consume: streams.consume.count,
     watch: leadership.watches.count,
   }));
-  add('connections', 'Open connections, by listener.', 'listener', () =>
+  add('connections', 'Number of open connections, by listener.', 'listener', () =>
     Object.fromEntries(Object.entries(connections).map(([listener, count]) => [listener, count()])),
   );
 }
@@ -144,17 +172,17 @@ function addPeers(registry: Registry, { broker, queuedBytes }: GaugeParts): void
       broker.peers.ids.map((peer) => ({ labels: { peer }, value: read(peer) })),
     );
   };
-  add('peer_up', '1 while another broker is heard, and hears this one.', (peer) =>
+  add('peer_up', '1 if this broker and the peer can reach each other, otherwise 0.', (peer) =>
     Number(broker.isAlive(peer)),
   );
-  add('peer_queued_bytes', 'What waits for another broker to take it.', queuedBytes);
+  add('peer_queued_bytes', 'Bytes queued for sending to the peer.', queuedBytes);
 }
 
 function addTopics(registry: Registry, { census }: GaugeParts): void {
   const add = (name: string, help: string, read: () => Sample[]): void => {
     registry.keptSeries('gauge', name, help, read);
   };
-  add('log_bytes', 'Records that this broker keeps, by topic.', () =>
+  add('log_bytes', 'Size in bytes of the partition logs on this broker, by topic.', () =>
     census.counts.topics.map(({ topic, bytes: value }) => ({ labels: { topic }, value })),
   );
   const lags = (value: (lag: Census['counts']['lags'][number]) => number) => (): Sample[] =>
@@ -162,12 +190,12 @@ function addTopics(registry: Registry, { census }: GaugeParts): void {
   const led = 'in the partitions that this broker leads';
   add(
     'consumer_lag_records',
-    `Records that a consumer group has not read ${led}.`,
+    `Consumer lag in records, by consumer group and topic, ${led}.`,
     lags(({ records }) => records),
   );
   add(
     'consumer_lag_seconds',
-    `Age of the oldest of them ${led}.`,
+    `Age in seconds of the oldest record that a consumer group has not consumed, ${led}.`,
     lags(({ ms }) => ms / 1_000),
   );
 }

@@ -1,4 +1,7 @@
-/** Says what is wrong with the certificate of a broker, and what others say to it: TLS itself tells neither side. */
+/**
+ * Diagnoses problems with a broker's certificate and tests whether other brokers accept it. A failed TLS handshake
+ * does not give either side this information.
+ */
 
 import type { X509Certificate } from 'node:crypto';
 import { Metadata } from '@grpc/grpc-js';
@@ -10,22 +13,23 @@ import { Tls } from '../security/tls.js';
 import { peerChannelOptions } from '../wire/channel-options.js';
 import { fromServiceError } from '../wire/status.js';
 
-/** What one broker may take to answer. */
+/** Timeout for the test request to one broker. */
 const ANSWER_MS_MAX = 5_000;
 
-const USAGES = { '1.3.6.1.5.5.7.3.1': 'servers', '1.3.6.1.5.5.7.3.2': 'clients' };
+const USAGES = { '1.3.6.1.5.5.7.3.1': 'serverAuth', '1.3.6.1.5.5.7.3.2': 'clientAuth' };
 
 export interface CertificateCheck {
-  /** A file, or an address. */
+  /** The file or broker address that was checked. */
   readonly subject: string;
   readonly ok: boolean;
   readonly message: string;
 }
 
 /**
- * Looks at the files in `directory`, as `--tls-dir` takes it, and has each of `addresses` say what it thinks of them.
+ * Validates the TLS files in `directory`, which has the layout of `--tls-dir`, and tests whether the broker at each
+ * of `addresses` accepts the certificate.
  *
- * @param addresses - Of other brokers, each HOST:PORT as `--peers` has them.
+ * @param addresses - Peer addresses (HOST:PORT) of other brokers, as given in `--peers`.
  */
 export async function checkCertificate(
   directory: string,
@@ -53,17 +57,20 @@ function judged(certificate: X509Certificate): Pick<CertificateCheck, 'ok' | 'me
   const { validFrom, validTo, subjectAltName = 'no host', keyUsage } = certificate;
   const nowMs = Date.now();
   const problems = [
-    ...(Date.parse(validTo) < nowMs ? [`it ended at ${validTo}`] : []),
-    ...(Date.parse(validFrom) > nowMs ? [`it begins at ${validFrom} only`] : []),
+    ...(Date.parse(validTo) < nowMs ? [`the certificate expired at ${validTo}`] : []),
+    ...(Date.parse(validFrom) > nowMs ? [`the certificate is not valid until ${validFrom}`] : []),
     ...Object.entries(USAGES)
       .filter(([usage]) => !(keyUsage?.includes(usage) ?? true))
-      .map(([, whom]) => `it is not for ${whom}, and a broker is both`),
+      .map(([, whom]) => `the certificate lacks the ${whom} extended key usage, which a broker requires`),
   ];
   if (problems.length > 0) return { ok: false, message: problems.join('; ') };
   return { ok: true, message: `valid until ${validTo} for ${subjectAltName}` };
 }
 
-/** A greeting without a recipient: the other broker looks at the certificate first, and takes it no further. */
+/**
+ * Sends an empty vote request with no recipient ID. The remote broker checks the certificate first and does not
+ * process the request further.
+ */
 async function ask(tls: Tls, certificate: X509Certificate, address: string): Promise<CertificateCheck> {
   const { credentials, options } = tls.dial(address);
   const client = new RaftServiceClient(address, credentials, {
@@ -91,13 +98,13 @@ async function ask(tls: Tls, certificate: X509Certificate, address: string): Pro
       });
     });
     const isTaken = refusal === undefined || !PROBLEMS.includes(refusal.reason);
-    return { subject: address, ok: isTaken, message: isTaken ? 'takes it' : refusal.message };
+    return { subject: address, ok: isTaken, message: isTaken ? 'certificate accepted' : refusal.message };
   } finally {
     client.close();
   }
 }
 
-/** Any other answer comes from a broker that has taken the certificate. */
+/** Error reasons that fail the check. Any other response means that the remote broker accepted the certificate. */
 const PROBLEMS: readonly string[] = [
   'CERTIFICATE_REFUSED',
   'CONNECTION_FAILED',

@@ -1,16 +1,18 @@
 /**
- * Decompresses record batches for brokers. Small ones at once, as a thread would take longer; the others in the threads
- * of Node, one after the other in a process and in small steps: the writes of the journal need the same few threads.
+ * Decompresses record batches on the broker. Small batches are decompressed synchronously, which is faster than
+ * using a thread. Larger batches run on Node's thread pool, one at a time per process and in small chunks, because
+ * journal writes need the same few threads.
  */
 import type { Compress, Decompress } from '../broker/base/broker-options.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { CODEC, type Codec, codecOf, DECOMPRESSED_BYTES_MAX, isTooLarge } from '../wire/codecs.js';
 
-/** Records are decompressed at once while they have, and come to, no more bytes than these. */
+/** Maximum compressed size of records that are decompressed synchronously. */
 const COMPRESSED_AT_ONCE_BYTES_MAX = 8 * 1024;
+/** Maximum output of a synchronous decompression. Larger output is redone on the thread pool. */
 const AT_ONCE_BYTES_MAX = 64 * 1024;
 
-/** Bytes that a thread makes before the next work has its turn. */
+/** Number of bytes that a pool thread decompresses before it yields to other tasks. */
 const STEP_BYTES = 256 * 1024;
 
 let last: Promise<unknown> = Promise.resolve();
@@ -25,13 +27,13 @@ export const decompress: Decompress = async (records, compression) => {
   }
 };
 
-/** With gzip, which every reader knows. */
+/** Compresses records with gzip, which every consumer supports. */
 export const compress: Compress = async (records) => {
   const packed = await codecOf(CODEC.gzip)?.compress?.(records);
   return packed === undefined ? { records, compression: 0 } : { records: packed, compression: CODEC.gzip };
 };
 
-/** Undefined when that would take too long. */
+/** Decompresses records synchronously. Returns undefined if they are too large to decompress on the event loop. */
 function atOnce(codec: Codec, records: Uint8Array): Uint8Array | undefined {
   if (records.length > COMPRESSED_AT_ONCE_BYTES_MAX) return undefined;
   try {
@@ -52,13 +54,13 @@ function inTurn(codec: Codec, records: Uint8Array): Promise<Uint8Array> {
 function refusal(cause: unknown): BellwetherError {
   if (isTooLarge(cause)) {
     const limit = String(DECOMPRESSED_BYTES_MAX);
-    const message = `the records of the batch come to more than ${limit} bytes when they are decompressed`;
+    const message = `the decompressed record batch exceeds the limit of ${limit} bytes`;
     return new BellwetherError('RECORD_BATCH_TOO_LARGE', message, {
       metadata: { limit_decompressed_bytes: limit },
       cause,
     });
   }
   const problem = cause instanceof Error ? cause.message : String(cause);
-  const message = `the records of the batch cannot be decompressed: ${problem}`;
+  const message = `the record batch cannot be decompressed: ${problem}`;
   return new BellwetherError('CORRUPT_RECORD_BATCH', message, { metadata: { problem }, cause });
 }

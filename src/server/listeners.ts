@@ -1,4 +1,4 @@
-/** Makes the listeners of a broker: for clients, for Kafka's clients, for the other brokers. Nothing else makes any. */
+/** Creates all listeners of a broker: gRPC for clients, gRPC for peers, the Kafka protocol, and HTTP. */
 
 import { hostname } from 'node:os';
 import type { RaftServiceServer } from '../../gen/bellwether/raft/v1/raft_service.js';
@@ -35,31 +35,35 @@ import { STARTING_ROUTES } from '../http/routes.js';
 import type { Service } from '../service/service.js';
 import { serverOptions } from '../wire/channel-options.js';
 
-/** All addresses of a machine, as a listener may name them. */
+/** Matches the IPv4 and IPv6 wildcard addresses, which bind to all network interfaces. */
 const WILDCARD = /^(0\.0\.0\.0|\[[0:]+\])$/;
 
-/** How long calls in flight may go on when a broker stops. */
+/** Time that in-flight requests have to complete when the broker shuts down. */
 const CLOSE_GRACE_MS = 500;
 
 export interface Listener {
   readonly server: GrpcServer;
-  /** HOST:PORT, with the port that was taken. */
+  /** The bound address as HOST:PORT, with the actual port. */
   readonly address: string;
 }
 
-/** Gets what closes it, in the order in which it was opened. */
+/** Cleanup functions, in the order in which their resources were opened. */
 export type Closers = (() => Promise<void>)[];
 
-/** What every listener is made with. */
+/** Options common to all listeners. */
 export interface ListenerOptions {
   readonly closers: Closers;
-  /** Undefined: without TLS. */
+  /** TLS configuration. If undefined, the listener uses plaintext. */
   readonly tls: Tls | undefined;
   readonly onWarning: (text: string) => void;
   readonly onDefect: (error: unknown) => void;
 }
 
-/** With TLS only for whoever the CA of the brokers vouches for. @throws BellwetherError ADDRESS_UNAVAILABLE */
+/**
+ * Opens the inter-broker listener. With TLS, callers need a certificate signed by the broker CA.
+ *
+ * @throws BellwetherError ADDRESS_UNAVAILABLE
+ */
 export async function openPeerListener(address: string, options: ListenerOptions): Promise<Listener> {
   const { closers, tls, onWarning } = options;
   const server = createGrpcServer({
@@ -72,9 +76,9 @@ export async function openPeerListener(address: string, options: ListenerOptions
 }
 
 /**
- * What clients half send, and do not read, has a bound.
+ * Opens a gRPC listener for clients, with limits on partially received requests and on unread responses.
  *
- * @param prepare Adds services before anybody can call.
+ * @param prepare Registers services before the listener accepts connections.
  * @throws BellwetherError ADDRESS_UNAVAILABLE
  */
 export async function openClientListener(
@@ -96,7 +100,7 @@ export async function openClientListener(
 
 export interface KafkaListener {
   readonly server: KafkaServer;
-  /** HOST:PORT, with the port that was taken. */
+  /** The bound address as HOST:PORT, with the actual port. */
   readonly address: string;
 }
 
@@ -111,13 +115,18 @@ export async function openKafkaListener(address: string, options: ListenerOption
 
 export interface HttpListener {
   readonly server: HttpServer;
-  /** HOST:PORT, with the port that was taken. */
+  /** The bound address as HOST:PORT, with the actual port. */
   readonly address: string;
-  /** The same for a browser. */
+  /** Base URL of the listener, for use in a browser. */
   readonly url: string;
 }
 
-/** Answers at once that the broker starts. Without TLS where only this machine reaches it. @throws BellwetherError ADDRESS_UNAVAILABLE */
+/**
+ * Opens the HTTP listener, which initially reports that the broker is starting. On a loopback address it does not
+ * use TLS.
+ *
+ * @throws BellwetherError ADDRESS_UNAVAILABLE
+ */
 export async function openHttpListener(address: string, options: ListenerOptions): Promise<HttpListener> {
   const { closers, onDefect } = options;
   const tls = isLoopback(address) ? undefined : options.tls;
@@ -128,7 +137,9 @@ export async function openHttpListener(address: string, options: ListenerOptions
   return { server, address: taken, url: `${tls === undefined ? 'http' : 'https'}://${reachable(taken)}` };
 }
 
-/** Where others reach a listener: one on all addresses of this machine is told by the name of the machine. */
+/**
+ * Returns the address to advertise for a bound address. A wildcard host is replaced with this machine's host name.
+ */
 export function reachable(address: string): string {
   const { host, port } = splitAddress(address);
   return WILDCARD.test(host) ? `${hostname()}:${String(port)}` : address;
@@ -140,7 +151,10 @@ async function bound(server: GrpcServer, address: string, closers: Closers): Pro
   return { server, address: `${splitAddress(address).host}:${String(port)}` };
 }
 
-/** Other brokers also call what clients do, for whoever looks at their console. */
+/**
+ * Registers the Raft service on the inter-broker listener. The client services are registered too, because other
+ * brokers call them on behalf of console users.
+ */
 export function servePeers(
   { server }: Listener,
   peers: PeerService,
@@ -152,7 +166,10 @@ export function servePeers(
   addServices(server, service, options);
 }
 
-/** To be called in the turn in which the listener was opened: no call finds a server without its services. */
+/**
+ * Registers the client, reflection and health services. Call it in the same event loop iteration that opened the
+ * listener, so that no request arrives before the services exist.
+ */
 export function serveClients(server: GrpcServer, service: Service, options: AdapterOptions): HealthService {
   addServices(server, service, options);
   addReflectionService(server.server);

@@ -1,4 +1,4 @@
-/** Has a broker that runs observed: serves its metrics and probes. */
+/** Serves the metrics, health probes and web console of a running broker. */
 
 import type { Broker } from '../broker/broker.js';
 import { Census } from '../broker/census.js';
@@ -22,13 +22,16 @@ export interface ObservedParts {
   readonly peers: Listener;
   readonly clients: Listener;
   readonly kafka: KafkaListener | undefined;
-  /** Undefined: nobody looks. */
+  /** The HTTP listener. If undefined, monitoring is not started. */
   readonly http: HttpListener | undefined;
-  /** Undefined where nobody shall see it. */
+  /** The web console, or undefined if it is disabled. */
   readonly console: BrokerConsole | undefined;
 }
 
-/** The returned function ends it. */
+/**
+ * Starts collecting metrics and serving the HTTP endpoints. Returns a function that stops the collection and closes
+ * the console.
+ */
 export function observe({
   broker,
   clientState,

@@ -1,4 +1,4 @@
-/** The listeners for clients that are outside of the network that the brokers share, as that of containers is one. */
+/** External listeners, for clients outside the brokers' own network, such as a container network. */
 
 import type { Broker } from '../broker/broker.js';
 import type { OutsideAddresses } from '../broker/base/peer-port.js';
@@ -25,7 +25,7 @@ export class OutsideListeners {
   #health: HealthService | undefined;
   #serveKafka: () => void = () => undefined;
 
-  /** What clients are told there; undefined while there is no listener. */
+  /** The advertised addresses of the external listeners, or undefined if none is open. */
   get addresses(): OutsideAddresses | undefined {
     return this.#addresses;
   }
@@ -66,7 +66,10 @@ export class OutsideListeners {
     this.#health?.setServing(serving);
   }
 
-  /** Kafka's clients wait until the broker stands in the cluster metadata. */
+  /**
+   * Starts serving Kafka requests. Call it after the broker has registered in the cluster metadata; Kafka clients
+   * wait until then.
+   */
   serveKafka(): void {
     this.#serveKafka();
   }

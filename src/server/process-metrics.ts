@@ -1,4 +1,7 @@
-/** What Node and the system know of this process. The names without prefix are those that Prometheus' own libraries use. */
+/**
+ * Process metrics from Node and the operating system. Names without the Bellwether prefix match those of the
+ * standard Prometheus client libraries.
+ */
 
 import {
   constants,
@@ -10,9 +13,12 @@ import {
 import type { Registry } from '../metrics/registry.js';
 import type { FileSystem } from '../storage/fs/file-system.js';
 
-/** Pause between two looks at what is not to be had at once, and time that the delays told stand for. */
+/**
+ * Sampling interval for file descriptor counts, and the window over which event loop delay percentiles are
+ * computed.
+ */
 const LOOK_MS = 10_000;
-/** Each so often a timer measures by how much it is late. */
+/** Period of the timer that measures event loop delay. */
 const DELAY_RESOLUTION_MS = 20;
 const PERCENTILES = [50, 99, 100] as const;
 
@@ -23,26 +29,31 @@ const GC_KINDS: Readonly<Record<number, string>> = {
   [constants.NODE_PERFORMANCE_GC_WEAKCB]: 'weak_callbacks',
 };
 
-/** What the types of Node leave out. */
+/** A garbage collection performance entry. Node's type definitions omit its `detail` field. */
 type GcEntry = PerformanceEntry & { readonly detail: NodeGCPerformanceDetail };
 
-/** Watches from now on; the returned function ends that. */
+/** Registers the process metrics and starts collecting them. Returns a function that stops the collection. */
 export function addProcessMetrics(
   registry: Registry,
   files: Pick<FileSystem, 'list' | 'readFile'>,
 ): () => void {
   const startSeconds = Date.now() / 1_000 - process.uptime();
-  registry.kept('counter', 'process_cpu_seconds_total', 'CPU time, of user and system.', () => {
-    const { user, system } = process.cpuUsage();
-    return (user + system) / 1e6;
-  });
-  registry.kept('gauge', 'process_resident_memory_bytes', 'Memory that the process has.', () =>
+  registry.kept(
+    'counter',
+    'process_cpu_seconds_total',
+    'User and system CPU time used by the process, in seconds.',
+    () => {
+      const { user, system } = process.cpuUsage();
+      return (user + system) / 1e6;
+    },
+  );
+  registry.kept('gauge', 'process_resident_memory_bytes', 'Resident set size of the process, in bytes.', () =>
     process.memoryUsage.rss(),
   );
   registry.kept(
     'gauge',
     'process_start_time_seconds',
-    'When it began, since the Unix epoch.',
+    'Start time of the process, in seconds since the Unix epoch.',
     () => startSeconds,
   );
   const ends = [watchCollections(registry), watchDelays(registry), watchDescriptors(registry, files)];
@@ -52,7 +63,10 @@ export function addProcessMetrics(
 }
 
 function watchCollections(registry: Registry): () => void {
-  const seconds = registry.histograms<'kind'>('gc_seconds', 'Garbage collections, by kind.');
+  const seconds = registry.histograms<'kind'>(
+    'gc_seconds',
+    'Duration of garbage collections in seconds, by kind.',
+  );
   for (const kind of Object.values(GC_KINDS)) seconds.of({ kind });
   const observer = new PerformanceObserver((list) => {
     for (const { duration, detail } of list.getEntries() as GcEntry[]) {
@@ -69,7 +83,7 @@ function watchDelays(registry: Registry): () => void {
   registry.keptSeries(
     'gauge',
     'event_loop_delay_seconds',
-    'By how much timers were late in the last 10 s; the percentile 100 is the longest.',
+    'Event loop delay in seconds over the last 10 s, by percentile. Percentile 100 is the maximum.',
     () =>
       PERCENTILES.map((percentile, i) => ({
         labels: { percentile: String(percentile) },
@@ -77,7 +91,7 @@ function watchDelays(registry: Registry): () => void {
       })),
   );
   const timer = setInterval(() => {
-    // What is measured is the time from one look of the timer to the next.
+    // The histogram records the time between timer ticks, so subtract the timer period to get the delay.
     seconds = PERCENTILES.map((each) =>
       Math.max(0, delays.percentile(each) / 1e9 - DELAY_RESOLUTION_MS / 1_000),
     );
@@ -90,7 +104,7 @@ function watchDelays(registry: Registry): () => void {
   };
 }
 
-/** As Linux tells them; elsewhere both are left out. */
+/** Registers the file descriptor gauges. They are read from /proc on Linux and omitted on other platforms. */
 function watchDescriptors(registry: Registry, files: Pick<FileSystem, 'list' | 'readFile'>): () => void {
   let open: number | undefined;
   let most: number | undefined;
@@ -106,8 +120,8 @@ function watchDescriptors(registry: Registry, files: Pick<FileSystem, 'list' | '
       return value === undefined ? [] : [{ labels: {}, value }];
     });
   };
-  add('process_open_fds', 'Open files and connections.', () => open);
-  add('process_max_fds', 'How many there may be.', () => most);
+  add('process_open_fds', 'Number of open file descriptors, including sockets.', () => open);
+  add('process_max_fds', 'Soft limit on the number of open file descriptors.', () => most);
   const timer = setInterval(() => void look(), LOOK_MS).unref();
   void look();
   return () => clearInterval(timer);

@@ -1,9 +1,11 @@
 /**
- * Takes a broker back into its cluster whose disk has forgotten what it promised, as `broker replace` and an empty data
- * folder do: the others take the disk out of every group, and only then does it come back, as another one.
+ * Rejoins a broker whose disk has lost durable Raft state, such as votes or acknowledged entries. This is the
+ * automatic equivalent of `broker replace` with an empty data directory: the other brokers remove the old
+ * incarnation from every Raft group, and the broker then returns as a new incarnation.
  *
- * Until then this broker runs no replica: it votes for nobody and acknowledges nothing, as it may have done so
- * otherwise before (B12). Nothing of its folder goes before the cluster has let go of it.
+ * Until then the broker runs no replicas. It must not vote or acknowledge entries, because that could contradict
+ * its earlier votes and acknowledgements (B12). Nothing in the data directory is deleted until the cluster has
+ * removed the old incarnation.
  */
 
 import { createHash } from 'node:crypto';
@@ -26,19 +28,20 @@ import { senderOf } from '../rpc/peers/convert-raft.js';
 import { openTls, type StartOptions } from './start-broker.js';
 import { openFolder } from './storage.js';
 
-/** What one broker may take to answer. */
+/** Timeout for a request to one peer. */
 const ANSWER_MS_MAX = 5_000;
-/** Refusals of the cluster, not of the one that was asked. */
+/** Error reasons that reflect a decision by the cluster, so that retrying on another peer would not help. */
 const DECIDED: readonly string[] = ['CLUSTER_MISMATCH', 'BROKER_CHANGE_REFUSED', 'BROKER_NOT_FOUND'];
 
 type RejoinOptions = Pick<StartOptions, 'log'> & { readonly config: BrokerConfig };
 
 /**
- * Resolves with true once the folder is that of a new disk, which the cluster awaits; with false when it was stopped
- * before.
+ * Runs the rejoin procedure. Resolves to true once the data directory has been reset to a new incarnation that the
+ * cluster has registered, or to false if the broker was stopped first.
  *
- * @param cause What the start has found.
- * @throws BellwetherError as `cause` when the others cannot do without its disk, or there are none; or as `openFolder`.
+ * @param cause The error that was detected at startup.
+ * @throws BellwetherError with the reason of `cause` if the cluster cannot give up this broker's data or has no
+ * other brokers, or any error of `lockDataDirectory`.
  */
 export async function rejoin(
   options: RejoinOptions,
@@ -46,9 +49,13 @@ export async function rejoin(
   stopped: Promise<unknown>,
 ): Promise<boolean> {
   const { config, log } = options;
-  log('warn', 'this broker cannot know what it promised, and rejoins as one that lost its disk', {
-    cause: cause.message,
-  });
+  log(
+    'warn',
+    'this broker may have lost votes or acknowledged entries; rejoining the cluster with an empty data directory',
+    {
+      cause: cause.message,
+    },
+  );
   let isStopped = false;
   void stopped.then(() => {
     isStopped = true;
@@ -61,7 +68,9 @@ export async function rejoin(
     for (let saidMs = performance.now(); !(await cluster.takesBack(incarnation, cause));) {
       if (performance.now() - saidMs >= LIMITS.waitLogMs) {
         saidMs = performance.now();
-        log('warn', 'waiting for the other brokers to let go of the lost disk', { last: cluster.lastAnswer });
+        log('warn', 'waiting for the other brokers to remove the replicas of the lost disk', {
+          last: cluster.lastAnswer,
+        });
       }
       await delay(LIMITS.rejoinRetryMs);
       if (isStopped) return false;
@@ -75,13 +84,16 @@ export async function rejoin(
   }
 }
 
-/** Asks the other brokers for changes of the metadata, without being one of them for the time. */
+/** Submits metadata commands to the other brokers while this broker is not participating in the cluster. */
 class ClusterFromOutside {
   readonly #config: BrokerConfig;
   readonly #peers: ReadonlyMap<string, RaftServiceClient>;
-  /** Of the disk that the cluster knows, or knew. */
+  /**
+   * The incarnation that this broker presents to its peers: the old one, or the new one if that is already
+   * registered.
+   */
   #incarnation: string;
-  lastAnswer = 'none yet';
+  lastAnswer = 'no response yet';
 
   constructor({ config }: RejoinOptions, { incarnation }: DataDirectory, tls: Tls | undefined) {
     this.#config = config;
@@ -100,10 +112,11 @@ class ClusterFromOutside {
   }
 
   /**
-   * One step: declares the disk lost, or registers the next one once no group counts on the lost one any more.
+   * Runs one step of the rejoin: declares the disk lost, or registers the new incarnation once no Raft group
+   * depends on the old one.
    *
-   * @returns True when the cluster awaits `next`.
-   * @throws BellwetherError as `cause`, with the reason, when that will never be.
+   * @returns Whether the cluster has registered the incarnation `next`.
+   * @throws BellwetherError with the reason of `cause` if the cluster rejects the rejoin permanently.
    */
   async takesBack(next: string, cause: BellwetherError): Promise<boolean> {
     const { id, listen, advertise = listen, rack } = this.#config;
@@ -122,10 +135,13 @@ class ClusterFromOutside {
     return this.#config.peers.get(this.#config.id) ?? this.#config.peerListen;
   }
 
-  /** @returns Why it was not accepted; undefined when it was. */
+  /**
+   * Submits a command to each peer in turn. Returns undefined if the command was accepted, and the last error
+   * otherwise.
+   */
   async #submit(command: ClusterCommand, next: string): Promise<BellwetherError | undefined> {
-    // Without another broker nobody can let go of anything.
-    let refusal = new BellwetherError('CLUSTER_MISMATCH', 'there is no other broker');
+    // This error is returned if there are no peers, because only other brokers can remove the old incarnation.
+    let refusal = new BellwetherError('CLUSTER_MISMATCH', 'the cluster has no other broker');
     for (const peer of this.#peers.keys()) {
       try {
         checkResult(await this.#ask(peer, encodeCommand(command), next));
@@ -146,7 +162,7 @@ class ClusterFromOutside {
     } catch (error) {
       const isOther = error instanceof BellwetherError && error.metadata['refusal'] === 'OTHER_DISK';
       if (!isOther || this.#incarnation === next) throw error;
-      // An earlier start got as far as to have the next disk awaited.
+      // An earlier, interrupted start already registered the new incarnation.
       this.#incarnation = next;
       return this.#call(peer, payload);
     }
@@ -176,11 +192,14 @@ class ClusterFromOutside {
 }
 
 function notTakenBack(cause: BellwetherError, { message }: BellwetherError): BellwetherError {
-  const text = `${cause.message}; it cannot rejoin as one that lost its disk: ${message}`;
+  const text = `${cause.message}; the broker cannot rejoin with an empty data directory: ${message}`;
   return new BellwetherError(cause.reason, text, { metadata: cause.metadata, cause });
 }
 
-/** The same each time, so that a start that was cut short goes on with the disk that the cluster awaits. */
+/**
+ * Derives the next incarnation deterministically, so that an interrupted rejoin resumes with the incarnation that
+ * the cluster has already registered.
+ */
 function nextOf(incarnation: string): string {
   const hex = createHash('sha256').update(`after ${incarnation}`).digest('hex');
   return [0, 8, 12, 16, 20].map((from, i, starts) => hex.slice(from, starts[i + 1] ?? 32)).join('-');

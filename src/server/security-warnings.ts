@@ -1,9 +1,12 @@
-/** What the operator of a broker should see to: said at each start, and in its health for as long as it is so. */
+/**
+ * Security warnings for the operator. The broker logs them at startup and includes them in its health report while
+ * they apply.
+ */
 
 import { type BrokerConfig, exposedListeners } from './broker-config.js';
 import type { Tls } from '../security/tls.js';
 
-/** Certificates that end sooner are told of. */
+/** A warning is issued if a certificate expires within this number of days. */
 const DAYS_LEFT_MIN = 30;
 const DAY_MS = 86_400_000;
 
@@ -16,18 +19,22 @@ export function securityWarnings(
   if (tls === undefined) {
     if (exposed.length > 0) {
       const where = exposed.join(', ');
-      warnings.push(`other machines can reach ${where} without TLS: give it certificates with --tls-dir DIR`);
+      warnings.push(`other hosts can connect to ${where} without TLS: enable TLS with --tls-dir DIR`);
     }
     return warnings;
   }
   if (tls.allowsPlaintext) {
-    const now = `${String(tls.plaintextCount)} connections at present`;
-    warnings.push(`callers without TLS are let in, ${now}: leave out --allow-plaintext once all have moved`);
+    const now = `${String(tls.plaintextCount)} currently open`;
+    warnings.push(
+      `plaintext connections are allowed (${now}): remove --allow-plaintext once all clients and brokers use TLS`,
+    );
   }
-  if (tls.problem !== undefined) warnings.push(`new certificates are not in force: ${tls.problem}`);
+  if (tls.problem !== undefined) warnings.push(`failed to reload the TLS certificates: ${tls.problem}`);
   if (tls.validUntilMs < Date.now() + DAYS_LEFT_MIN * DAY_MS) {
     const end = new Date(tls.validUntilMs).toISOString();
-    warnings.push(`a certificate ends at ${end}: renew it, or its CA, in ${config.tlsDir ?? ''}`);
+    warnings.push(
+      `a certificate expires at ${end}: renew the broker or CA certificate in ${config.tlsDir ?? ''}`,
+    );
   }
   return warnings;
 }

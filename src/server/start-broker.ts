@@ -1,7 +1,8 @@
 /**
- * Puts one broker together: data folder, journal, listeners, peers.
+ * Assembles a broker from its data directory, journal, listeners and peer transport.
  *
- * In two steps, so that brokers which take free ports can tell each other where they listen.
+ * Startup has two steps, bind and start, so that brokers on ephemeral ports can exchange their addresses in
+ * between.
  */
 
 import { Broker } from '../broker/broker.js';
@@ -51,31 +52,31 @@ export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 export interface StartOptions extends StorageOptions {
   readonly config: Omit<BrokerConfig, 'peers' | 'join'>;
   readonly log: (level: LogLevel, message: string, facts?: Readonly<Record<string, unknown>>) => void;
-  /** The broker cannot go on. */
+  /** Called when the broker stops because of a fatal error. */
   readonly onFatal: (error: BellwetherError) => void;
 }
 
-/** A broker that listens but does not take part yet. */
+/** A broker that has bound its listeners but has not joined the cluster yet. */
 export interface BoundBroker {
   readonly id: string;
-  /** HOST:PORT for clients. */
+  /** Address (HOST:PORT) of the gRPC client listener. */
   readonly address: string;
-  /** HOST:PORT for the other brokers. */
+  /** Address (HOST:PORT) of the inter-broker listener. */
   readonly peerAddress: string;
-  /** HOST:PORT for Kafka's clients; undefined where it does not listen for them. */
+  /** Address (HOST:PORT) of the Kafka listener, or undefined if it is disabled. */
   readonly kafkaAddress: string | undefined;
-  /** HOST:PORT for probes and metrics; undefined where it does not listen for them. */
+  /** Address (HOST:PORT) of the HTTP listener for health probes and metrics, or undefined if it is disabled. */
   readonly httpAddress: string | undefined;
-  /** Where a browser finds the console; undefined where there is none. */
+  /** URL of the web console, or undefined if it is disabled. */
   readonly consoleUrl: string | undefined;
-  /** What clients outside of the brokers' network are told; undefined where it does not listen for them. */
+  /** Advertised addresses of the external listeners, or undefined if there are none. */
   readonly outside: OutsideAddresses | undefined;
   /**
-   * Joins the cluster. `peerAddresses` says where other brokers may be reached, as far as that is known, and
-   * under which address this one is, if not the one where it listens.
+   * Joins the cluster. `peerAddresses` maps broker IDs to their known peer addresses. An entry for this broker
+   * overrides its listen address as the address that it advertises to peers.
    */
   start(peerAddresses: ReadonlyMap<string, string>): RunningBroker;
-  /** Has new certificates in force at once, and not only at the next look at their files. */
+  /** Reloads the TLS certificates immediately instead of at the next periodic check. */
   reloadCertificates(): Promise<void>;
   close(): Promise<void>;
 }
@@ -84,24 +85,29 @@ export interface RunningBroker {
   readonly id: string;
   readonly address: string;
   readonly broker: Broker;
-  /** Resolves once the broker stands in the cluster metadata and serves, or has failed before. */
+  /**
+   * Resolves once the broker is registered in the cluster metadata and serving requests, or when it fails before
+   * that.
+   */
   readonly ready: Promise<void>;
   /**
-   * Hands over all that the broker leads, so that its clients notice nothing when it closes then. Calls go on
-   * meanwhile. Resolves after 2 s at the latest, with the number of groups that nobody could take.
+   * Transfers the leadership of all Raft groups to other brokers, so that a subsequent shutdown does not disrupt
+   * clients. The broker keeps serving requests meanwhile. Resolves within 2 s to the number of groups that could
+   * not be transferred.
    */
   drain(): Promise<number>;
-  /** Breaks and mends this broker's side of the link to another one, for tests of failures. */
+  /** Cuts and restores this broker's side of the link to a peer, for fault injection in tests. */
   readonly links: { sever(peer: string): void; mend(peer: string): void };
-  /** Leaves in order: no new calls, calls in flight ended, everything on disk. */
+  /** Shuts down gracefully: rejects new requests, ends in-flight requests and flushes all data to disk. */
   close(): Promise<void>;
 }
 
 /**
- * Opens the data folder, recovers the journal and listens.
+ * Opens the data directory, recovers the journal and binds the listeners. On failure, closes everything that it
+ * opened.
  *
- * @throws BellwetherError DATA_DIRECTORY_UNUSABLE, _IN_USE, _MISMATCH, STORAGE_CORRUPT, STORAGE_FAILED,
- * ADDRESS_UNAVAILABLE; nothing is left open then.
+ * @throws BellwetherError DATA_DIRECTORY_UNUSABLE, DATA_DIRECTORY_IN_USE, DATA_DIRECTORY_MISMATCH, STORAGE_CORRUPT,
+ * STORAGE_FAILED, ADDRESS_UNAVAILABLE
  */
 export async function bindBroker(options: StartOptions): Promise<BoundBroker> {
   const { config, log } = options;
@@ -130,7 +136,7 @@ export async function bindBroker(options: StartOptions): Promise<BoundBroker> {
     for (const warning of securityWarnings(config, tls)) log('warn', warning);
     const advertised = config.advertise ?? reachable(clients.address);
     if (config.advertise === undefined && advertised !== clients.address) {
-      log('info', `clients are told ${advertised}; --advertise names another address`);
+      log('info', `advertising ${advertised} to clients; use --advertise to set a different address`);
     }
     const outside = new OutsideListeners();
     const { broker, clientState, start } = assemble(
@@ -169,14 +175,14 @@ export async function openTls({
 function defectLog(log: StartOptions['log'], { defects }: BrokerMetrics): (error: unknown) => void {
   return (error) => {
     defects.add();
-    log('error', 'a defect', { error: error instanceof Error ? error.stack : String(error) });
+    log('error', 'internal error', { error: error instanceof Error ? error.stack : String(error) });
   };
 }
 
 interface Addressed {
   readonly peers: Listener;
   readonly clients: Listener;
-  /** HOST:PORT that clients are told. */
+  /** Address (HOST:PORT) that is advertised to clients. */
   readonly advertised: string;
   readonly kafka: KafkaListener | undefined;
   readonly outside: OutsideListeners;
@@ -186,7 +192,7 @@ interface Addressed {
   readonly onDefect: (error: unknown) => void;
 }
 
-/** Makes the broker and has it served; `start` starts it. */
+/** Creates the broker and registers its services on the listeners. The returned `start` function starts it. */
 function assemble(
   options: StartOptions,
   storage: Storage,
@@ -196,9 +202,15 @@ function assemble(
   const { config, log, onFatal } = options;
   const { peers, clients, outside, tls, metrics, onDefect, advertised: address } = addressed;
   const transport = new GrpcPeerTransport({ tls, onWarning: (text) => log('warn', text) });
-  /** Filled at the start: brokers that take free ports are bound before anybody knows where. */
+  /**
+   * Peer addresses by broker ID. Filled in by `start`, because ephemeral ports are known only after all brokers
+   * have bound.
+   */
   const peerAddresses = new Map<string, string>();
-  /** Peers must take a broker that cannot go on for dead, even when its process lives on. */
+  /**
+   * Closes all peer connections, so that peers detect a stopped or failed broker as down even if its process keeps
+   * running.
+   */
   const cutOff = (): void => {
     transport.close();
     peerService.close();
@@ -258,7 +270,10 @@ function assemble(
   return { broker, clientState, start };
 }
 
-/** Other brokers call for themselves, and for whoever looks at their console. */
+/**
+ * Sets up the inter-broker listener, which serves Raft requests and the requests that peers make on behalf of
+ * console users.
+ */
 function serveBrokers(
   { peers, onDefect }: Addressed,
   broker: Broker,
@@ -274,7 +289,10 @@ function serveBrokers(
   });
 }
 
-/** Resolves once the broker stands in the cluster metadata, and serves Kafka's clients too, or has failed before. */
+/**
+ * Registers the broker in the cluster metadata and then starts serving Kafka clients. Returns early if the broker
+ * fails.
+ */
 async function takePart(broker: Broker, service: Service, { kafka, outside }: Addressed): Promise<void> {
   const isRegistered = await register(broker);
   broker.readiness.look();
@@ -285,7 +303,7 @@ async function takePart(broker: Broker, service: Service, { kafka, outside }: Ad
   outside.serveKafka();
 }
 
-/** Hosts at which brokers of the cluster are, by what this one was told and by the metadata. */
+/** Returns the hosts of all known brokers, from the configured peer addresses and from the cluster metadata. */
 function hostsOf(peerAddresses: ReadonlyMap<string, string>, { cluster }: Broker): ReadonlySet<string> {
   const registered = [...cluster.state.brokers.values()].map(({ peerAddress }) => peerAddress);
   const known = [...peerAddresses.values(), ...registered].filter((at) => at !== '');
@@ -323,7 +341,7 @@ function brokerOptions(
   };
 }
 
-/** Ends all streams of clients: at once, or once what was taken is answered. */
+/** Closes all client streams: immediately for 'fail', or after responding to accepted requests for 'stop'. */
 function endStreams(
   broker: Broker,
   { streams }: ClientState,

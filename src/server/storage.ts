@@ -1,4 +1,4 @@
-/** Opens what a broker has on its disk: the data folder, and the journal in it. */
+/** Opens a broker's on-disk state: the data directory and its journal. */
 
 import { randomUUID } from 'node:crypto';
 import { KNOWN_FORMS } from '../broker/base/known-forms.js';
@@ -12,17 +12,17 @@ import { Journal } from '../storage/journal/journal.js';
 import { createNodeFileSystem } from '../storage/fs/node-file-system.js';
 import type { Closers } from './listeners.js';
 
-/** Bytes kept in a file for when the disk is full; see ballast.ts. */
+/** Size of the ballast file, which reserves space for when the disk is full. See ballast.ts. */
 const BALLAST_BYTES = 33_554_432;
 
 export interface StorageOptions {
   readonly config: Pick<BrokerConfig, 'data' | 'id' | 'cluster' | 'featureLevel'>;
   /**
-   * For a fresh data folder: the brokers of a new cluster, this one included, the preferred leader of the
-   * metadata first; none to join an existing cluster. A folder that was used knows its own.
+   * IDs of the initial brokers of a new cluster, including this one, with the preferred controller first. Empty to
+   * join an existing cluster. Used only for a new data directory, because an existing one stores its own list.
    */
   readonly bootstrap: readonly string[];
-  /** Step in which journal files are extended; small for short-lived brokers. */
+  /** Number of bytes by which journal files are preallocated at a time. Short-lived brokers use a small value. */
   readonly journalPreallocateBytes?: number;
 }
 
@@ -33,7 +33,11 @@ export interface Storage {
   readonly recovered: ReadonlyMap<GroupId, RecoveredGroup>;
 }
 
-/** Locks the data folder, and sees whose it is. @throws As `openDataDirectory`. */
+/**
+ * Locks the data directory and verifies that it belongs to this broker and cluster.
+ *
+ * @throws BellwetherError Any error of `openDataDirectory`.
+ */
 export function openFolder(
   { config, bootstrap }: StorageOptions,
   mayLackJournal = false,
@@ -51,7 +55,11 @@ export function openFolder(
   });
 }
 
-/** Recovers the journal too. @throws As `openFolder`, and STORAGE_CORRUPT, STORAGE_FAILED. */
+/**
+ * Opens the data directory and recovers the journal.
+ *
+ * @throws BellwetherError STORAGE_CORRUPT, STORAGE_FAILED, or any error of `lockDataDirectory`.
+ */
 export async function openStorage(
   options: StorageOptions,
   closers: Closers,

@@ -1,6 +1,7 @@
 /**
- * All that clients may ask of a broker, whichever protocol they speak: one function an operation,
- * `(caller, request, { timeoutMs, signal })`, with a plain result. Every check is inside; a listener only translates.
+ * The protocol-independent client API of a broker. Each operation is a function `(caller, request, { timeoutMs,
+ * signal })` that returns a plain result. All validation and authorization happens in this layer; listeners only
+ * translate wire formats.
  */
 
 import type { Broker } from '../broker/broker.js';
@@ -63,7 +64,7 @@ import {
 } from './topics/topics.js';
 import type { ClientState } from './admission/client-state.js';
 
-/** Refused by a broker that has failed or stops. */
+/** Operations that are rejected if the broker has failed or is shutting down. */
 const OPERATIONS = {
   produce,
   openProduceStream,
@@ -118,7 +119,10 @@ const OPERATIONS = {
   followLogin,
 };
 
-/** What the broker remembers of the cluster, and how it is: it tells that for as long as it listens. */
+/**
+ * Read-only operations on in-memory metadata and health. They are served as long as the listener is open, even
+ * after a failure.
+ */
 const DESCRIPTIONS = {
   metadata,
   clusterMap,
@@ -132,7 +136,7 @@ const DESCRIPTIONS = {
   listReassignments,
 };
 
-/** One for each operation. */
+/** Maps each operation to the type of its authorization rule. */
 type Rules<O> = {
   readonly [K in keyof O]: O[K] extends (broker: Broker, request: infer Request, call: Call) => unknown
     ? Rule<Request>
@@ -141,7 +145,7 @@ type Rules<O> = {
 
 type Operation = (broker: Broker, request: never, call: Call) => unknown;
 
-/** The operations of one broker. */
+/** The operations of `O`, bound to one broker. */
 type Bound<O> = {
   readonly [K in keyof O]: O[K] extends (broker: Broker, request: infer Request, call: Call) => infer Result
     ? (caller: Caller, request: Request, options: CallOptions) => Promise<Awaited<Result>>
@@ -150,7 +154,11 @@ type Bound<O> = {
 
 export type Service = Bound<typeof OPERATIONS> & Bound<typeof DESCRIPTIONS>;
 
-/** @param side From where its callers come: they are told the addresses that brokers have there. */
+/**
+ * Creates the service for one listener.
+ *
+ * @param scope The network that the callers connect from, which selects the broker addresses advertised to them.
+ */
 export function createService(broker: Broker, clientState: ClientState, side: Side = 'inside'): Service {
   const reach = reachOf(broker, side);
   return {
@@ -199,7 +207,7 @@ function bind<O extends Readonly<Record<string, Operation>>>(
   return Object.fromEntries(bound) as Bound<O>;
 }
 
-/** Calls `end` once `admit` throws after a change of users. */
+/** Runs `authorize` again after each user change, and calls `end` with the first error that it throws. */
 function watchRefusal(
   { callers }: ClientState,
   admit: () => void,

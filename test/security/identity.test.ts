@@ -50,13 +50,13 @@ describe('a caller', () => {
   it('is the broker that its certificate names, wherever that is', () => {
     expect(brokerProblem(broker('n1', 'elsewhere.example'), 'n1', hosts)).toBeUndefined();
     expect(brokerProblem(broker('n1', 'b.example'), 'n2', hosts)).toBe(
-      'its certificate is that of broker n1',
+      'its certificate was issued to broker n1',
     );
   });
 
   it('is no broker with the certificate of a user', () => {
     expect(brokerProblem(wild, 'alice', hosts)).toBe(
-      'its certificate names no host of a broker of this cluster',
+      'its certificate does not match the host of any broker in this cluster',
     );
   });
 });

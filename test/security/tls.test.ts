@@ -113,7 +113,7 @@ describe('a listener with TLS', () => {
     await tls.reload();
     await tls.reload();
     expect(await greet(port)).toEqual(before);
-    expect(tls.problem).toContain('broker.key is not the key of');
+    expect(tls.problem).toContain('broker.key does not match the certificate');
     expect(tls.log).toHaveBeenCalledTimes(1);
     await rename(join(next, 'broker.key'), join(directory, 'broker.key'));
     await tls.reload();
@@ -187,7 +187,7 @@ describe('files for TLS', () => {
     [
       'hold no certificate',
       async (directory: string) => writeFile(join(directory, 'ca.crt'), 'nothing'),
-      /ca\.crt has no certificate/,
+      /ca\.crt does not contain a PEM certificate/,
     ],
     [
       'are of another CA',

@@ -83,7 +83,7 @@ describe('a client from outside', () => {
     expect(refused).toHaveLength(2);
     const leader = outside()[errors.indexOf(undefined)];
     for (const error of refused) {
-      const message = expect.stringContaining(` at ${leader} does`) as string;
+      const message = expect.stringContaining(` at ${leader} in term`) as string;
       expect(error).toMatchObject({ reason: 'NOT_LEADER', message, leaderHint: { address: leader } });
     }
   });

@@ -21,7 +21,7 @@ it('a broker warns of listeners that other machines reach without TLS', () => {
   expect(securityWarnings(CONFIG, undefined)).toEqual([]);
   const open = { ...CONFIG, listen: '0.0.0.0:7001', kafkaListen: '10.0.0.1:9092+' };
   expect(securityWarnings(open, undefined)).toEqual([
-    'other machines can reach 0.0.0.0:7001, 10.0.0.1:9092 without TLS: give it certificates with --tls-dir DIR',
+    'other hosts can connect to 0.0.0.0:7001, 10.0.0.1:9092 without TLS: enable TLS with --tls-dir DIR',
   ]);
 });
 
@@ -31,8 +31,8 @@ it('a broker warns while it lets plain text in, and of certificates that are abo
   const tls = await Tls.open(brokerFiles(tlsDir), { allowPlaintext: true });
   try {
     expect(securityWarnings({ ...CONFIG, tlsDir, allowPlaintext: true }, tls)).toEqual([
-      expect.stringContaining('callers without TLS are let in, 0 connections at present'),
-      expect.stringContaining('a certificate ends at'),
+      expect.stringContaining('plaintext connections are allowed (0 currently open)'),
+      expect.stringContaining('a certificate expires at'),
     ]);
   } finally {
     tls.close();

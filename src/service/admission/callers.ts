@@ -1,4 +1,4 @@
-/** What a broker remembers of the users who call it, beside what stands in the metadata. */
+/** In-memory state about the users of one broker: quota usage, the access denial log and user change listeners. */
 
 import { Quotas } from './quotas.js';
 import { type RefusalContext, RefusalLog } from './refusal-log.js';

@@ -1,4 +1,7 @@
-/** The long streams of clients that one broker serves, bounded in number, and what ends them with it. */
+/**
+ * Tracks the long-lived client streams of a broker, limits their number, and closes them when the broker stops or
+ * fails.
+ */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Clock } from '../../broker/base/clock.js';
@@ -6,22 +9,22 @@ import { ConsumeRoom } from './consume-room.js';
 import { FetchRoom } from './fetch-room.js';
 import { LongAnswers } from './long-answers.js';
 
-/** Bytes of record batches that one broker has taken from clients and not answered; more are refused. */
+/** Maximum bytes of record batches in in-flight produce requests on one broker. Further requests are rejected. */
 export const UNANSWERED_BYTES_MAX = 134_217_728;
-/** Produce streams, and consume streams, that one broker serves. */
+/** Maximum number of open produce streams on one broker. */
 const PRODUCE_STREAMS_MAX = 1_000;
-/** Produce streams, and consume streams, that one broker serves. */
+/** Maximum number of open consume streams on one broker. */
 const CONSUME_STREAMS_MAX = 1_000;
 
-/** A stream, as far as the end of its broker goes. */
+/** The shutdown callbacks of a client stream. */
 export interface ClientStream {
-  /** The broker stops in order: answers what it has taken, and ends. */
+  /** Called on graceful shutdown. The stream responds to the requests that it has accepted and then closes. */
   stop(error: BellwetherError): void;
-  /** The broker has failed: nothing that waits will be answered. */
+  /** Called when the broker has failed. The stream closes without responding to pending requests. */
   fail(error: BellwetherError): void;
 }
 
-/** The streams of one kind. */
+/** The open streams of one kind, produce or consume. */
 export class OpenStreams {
   readonly #what: string;
   readonly #max: number;
@@ -38,9 +41,9 @@ export class OpenStreams {
   }
 
   /**
-   * Counts a stream in; the returned function counts it out again.
+   * Registers a stream and returns a function that unregisters it.
    *
-   * @throws BellwetherError TOO_MANY_STREAMS, and what `stop` or `fail` was given.
+   * @throws BellwetherError TOO_MANY_STREAMS, or the error that was passed to `stop` or `fail`.
    */
   add(stream: ClientStream): () => void {
     if (this.#over !== undefined) throw this.#over;
@@ -68,7 +71,7 @@ export class ClientStreams {
   readonly consumeRoom: ConsumeRoom;
   readonly fetchRoom: FetchRoom;
   readonly longAnswers: LongAnswers;
-  /** Bytes of batches that were taken from clients, on streams or not, and not answered. */
+  /** Bytes of record batches in produce requests, streaming or unary, that are awaiting a response. */
   unansweredBytes = 0;
 
   constructor(clock: Clock) {
@@ -77,22 +80,23 @@ export class ClientStreams {
     this.longAnswers = new LongAnswers(clock);
   }
 
-  /** Ends all streams, and those to come: the broker stops. */
+  /** Closes all streams gracefully and rejects new ones. Called when the broker shuts down. */
   stop(error: BellwetherError): void {
     this.produce.stop(error);
     this.consume.stop(error);
   }
 
-  /** The same at once: the broker has failed. */
+  /** Closes all streams immediately and rejects new ones. Called when the broker has failed. */
   fail(error: BellwetherError): void {
     this.produce.fail(error);
     this.consume.fail(error);
   }
 
   /**
-   * Counts `bytes` while `work` is under way.
+   * Runs `work` and counts `bytes` as in flight until it completes.
    *
-   * @throws BellwetherError UNANSWERED_BYTES_EXCEEDED when that is too much; one alone always may.
+   * @throws BellwetherError UNANSWERED_BYTES_EXCEEDED if the limit would be exceeded. A request is always admitted
+   * if no other is in flight.
    */
   async whileHeld<T>(bytes: number, work: () => Promise<T>): Promise<T> {
     const total = this.unansweredBytes + bytes;
@@ -109,7 +113,7 @@ export class ClientStreams {
 function tooManyStreams(what: string, max: number): BellwetherError {
   return new BellwetherError(
     'TOO_MANY_STREAMS',
-    `this broker serves ${String(max)} ${what} streams already`,
+    `this broker has reached its limit of ${String(max)} ${what} streams`,
     {
       metadata: { streams_max: String(max), kind: what },
     },
@@ -120,7 +124,7 @@ function tooManyBytes(bytes: number): BellwetherError {
   const max = UNANSWERED_BYTES_MAX;
   return new BellwetherError(
     'UNANSWERED_BYTES_EXCEEDED',
-    `this broker would hold ${String(bytes)} bytes of unanswered writes, and may hold ${String(max)}`,
+    `in-flight produce requests would total ${String(bytes)} bytes, which exceeds this broker's limit of ${String(max)} bytes`,
     { metadata: { unanswered_bytes: String(bytes), max_bytes: String(max) } },
   );
 }

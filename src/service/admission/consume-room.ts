@@ -1,27 +1,28 @@
 /**
- * Bounds what all consume streams of a broker hold together, whether their clients read or not: one that finds no room
- * waits until others have read, or are gone. Streams that nobody reads are ended by src/rpc/unread.ts.
+ * Limits the memory that all consume streams of a broker hold together, including data that clients have not read
+ * yet. When the budget is exhausted, a stream waits until other clients read their data or disconnect.
+ * src/rpc/unread.ts closes streams whose clients have stopped reading.
  */
 
 import type { Clock } from '../../broker/base/clock.js';
 import { LIMITS } from '../../broker/base/limits.js';
 import { BATCH_BYTES_MAX } from '../../base/limits.js';
 
-/** Consume streams that read from the log at a time: the others have their turn a moment later. */
+/** Maximum number of consume streams that read from the log concurrently. Other streams wait in a queue. */
 export const CONSUME_READS_MAX = 4;
 
-/** A stream, as far as its share goes. */
+/** A consume stream that holds part of the memory budget. */
 export interface Holder {
-  /** There may be room now. */
+  /** Called when budget may be available, so that the stream can retry `tryAcquire`. */
   wake(): void;
 }
 
 export class ConsumeRoom {
   readonly #clock: Clock;
   readonly #held = new Map<Holder, number>();
-  /** Those that read from the log now. */
+  /** Streams that are currently reading from the log. */
   readonly #reading = new Set<Holder>();
-  /** In the order in which they came. */
+  /** Streams that are waiting for budget, in arrival order. */
   readonly #waiting = new Set<Holder>();
   #bytes = 0;
   #isPlanned = false;
@@ -31,8 +32,9 @@ export class ConsumeRoom {
   }
 
   /**
-   * Called when the client has taken all that was sent: makes room for the next batch, whatever its size. Where there is
-   * none, or others are reading, `holder` is woken when it may try again.
+   * Reserves memory for one batch of the maximum size. Call it after the client has received all data sent so far.
+   * Returns false if the budget is exhausted or too many streams are reading; `holder` is then woken when it can
+   * retry.
    */
   enter(holder: Holder): boolean {
     this.#set(holder, 0);
@@ -47,7 +49,7 @@ export class ConsumeRoom {
     return true;
   }
 
-  /** It has read, and sent this many bytes. */
+  /** Marks the stream's read as complete and replaces its reservation with the number of bytes actually read. */
   holds(holder: Holder, bytes: number): void {
     this.#reading.delete(holder);
     this.#set(holder, bytes);
@@ -59,7 +61,10 @@ export class ConsumeRoom {
     this.holds(holder, 0);
   }
 
-  /** In a turn of its own: a thousand streams that begin at once must not hold the broker up. */
+  /**
+   * Wakes waiting streams in a later event loop iteration, so that a thousand streams starting together do not
+   * block the broker.
+   */
   #wakeNext(): void {
     if (this.#isPlanned || this.#waiting.size === 0) return;
     if (this.#places <= 0) return;
@@ -76,7 +81,7 @@ export class ConsumeRoom {
     });
   }
 
-  /** How many may enter now. */
+  /** Number of additional streams that can start a read now. */
   get #places(): number {
     const room = Math.floor((LIMITS.consumeBytesMax - this.#bytes) / BATCH_BYTES_MAX);
     return Math.min(room, CONSUME_READS_MAX - this.#reading.size);

@@ -1,27 +1,31 @@
 /**
- * Bounds the records that all fetches of a broker hold together, from the read until the answer has left the process. A fetch
- * that finds no room waits for its turn. Small ones have a queue of their own: readers at the end of a log do not wait for those of old
- * records.
+ * Limits the memory that all fetch responses of a broker hold together, from the log read until the response has
+ * been sent. When the budget is exhausted, a fetch waits in a queue. Small fetches have a separate queue, so that
+ * consumers at the end of a log do not wait for consumers that read old records.
  */
 
 import type { Clock } from '../../broker/base/clock.js';
 
-/** Bytes of records that all fetches of a broker hold, and the part of what is free that one of them may take. */
+/** Maximum bytes of records that all fetches on a broker hold together. */
 export const FETCH_ROOM_BYTES = 134_217_728;
-/** Bytes of records that all fetches of a broker hold, and the part of what is free that one of them may take. */
+/** Fraction of the free memory budget that one fetch may use. */
 const FETCH_ROOM_SHARE = 1 / 16;
-/** Fetches of up to this size have that much room besides. */
+/** Maximum size of a small fetch. Small fetches use their own queue and an additional memory budget. */
 export const SMALL_FETCH_BYTES = 65_536;
-/** Fetches of up to this size have that much room besides. */
+/** Additional memory budget that only small fetches can use. */
 const SMALL_FETCH_ROOM_BYTES = 16_777_216;
-/** How long an unread answer counts there: `unreadStallMsMax`, and two looks of its listener. */
+/**
+ * Maximum time that an unread response counts against the budget: `unreadStallMsMax` plus two of the listener's
+ * checks for stalled clients.
+ */
 export const FETCH_LEASE_MS_MAX = 12_000;
 
-/** The room of one fetch. */
+/** The memory reserved for one fetch. */
 export interface Lease {
   /**
-   * The fetch has read `bytes`, and keeps them until `onDelivered` calls back; without it, not at all. After
-   * `fetchLeaseMsMax` they are the listener's to count, which ends clients that do not read.
+   * Resizes the reservation to the `bytes` actually read, and holds it until `onDelivered` calls back. Without
+   * `onDelivered`, the reservation is released immediately. It expires after `FETCH_LEASE_MS_MAX`; from then on the
+   * listener accounts for the bytes and disconnects clients that do not read.
    */
   holds(bytes: number, onDelivered?: (listener: () => void) => void): void;
 }
@@ -33,7 +37,7 @@ interface Waiter {
 
 export class FetchRoom {
   readonly #clock: Clock;
-  /** Fetches that wait, in the order in which they came; one for each call that is open at most. */
+  /** Queues of waiting small and large fetches, in arrival order. Each open request has at most one entry. */
   readonly #small = new Set<Waiter>();
   readonly #large = new Set<Waiter>();
   #bytes = 0;
@@ -42,13 +46,19 @@ export class FetchRoom {
     this.#clock = clock;
   }
 
-  /** What one fetch should read at most now: a part of what is free, so that many get less rather than nothing. */
+  /**
+   * Maximum bytes that one fetch should read now. It is a fraction of the free budget, so that under load fetches
+   * return less data instead of blocking.
+   */
   get shareBytes(): number {
     const freeBytes = FETCH_ROOM_BYTES - this.#bytes;
     return Math.max(SMALL_FETCH_BYTES, Math.floor(freeBytes * FETCH_ROOM_SHARE));
   }
 
-  /** Room for a read of up to `bytes`; undefined when there was none within `waitMs`, or before `signal` aborted. */
+  /**
+   * Reserves memory for a read of up to `bytes`. Resolves to undefined if `waitMs` elapses or `signal` aborts
+   * first.
+   */
   enter(bytes: number, waitMs: number, signal?: AbortSignal): Promise<Lease | undefined> {
     const queue = bytes <= SMALL_FETCH_BYTES ? this.#small : this.#large;
     if (bytes === 0 || (queue.size === 0 && this.#fits(bytes))) return Promise.resolve(this.#lease(bytes));

@@ -1,16 +1,16 @@
 /**
- * Holds a write while the leadership is on its way from one broker to another. All that could be answered at
- * once is that nobody leads, and the client would come back after a pause that is longer than the move. Held,
- * it is told where to go as soon as that is known, or is taken after all.
+ * Delays produce requests during a leader change. An immediate response could only report that there is no leader,
+ * and the client's retry backoff is longer than the leader change itself. A delayed request is redirected as soon
+ * as the new leader is known, or accepted if this broker is the leader.
  */
 
 import type { BrokerId, GroupId } from '../../raft/types.js';
 import type { RaftGroup } from '../../broker/multiraft/raft-group.js';
 import type { LeaderTable } from '../../broker/base/leader-table.js';
 
-/** Longest time for which a write waits for the leadership to arrive somewhere; see held-writes.ts. */
+/** Maximum time that a produce request waits for a leader change to complete. */
 const HELD_MS_MAX = 300;
-/** Bytes of the writes of all partitions that wait so; further ones are refused at once. */
+/** Maximum bytes of delayed produce requests across all partitions. Further requests are rejected immediately. */
 const HELD_BYTES_MAX = 67_108_864;
 
 export interface HeldWritesContext {
@@ -28,8 +28,9 @@ export class HeldWrites {
   }
 
   /**
-   * Undefined where a write of `bytes` need not wait, or may not, as too much waits already. Else resolves
-   * once the leadership has arrived somewhere, and after `heldMsMax` at the latest.
+   * Delays a write of `bytes` if the partition's leader is changing. The promise resolves when there is a leader
+   * that accepts writes, or after at most `DELAY_MS_MAX`. Returns undefined if no delay is needed or
+   * `DELAYED_BYTES_MAX` would be exceeded.
    */
   hold(id: GroupId, bytes: number, timeoutMs: number): Promise<void> | undefined {
     const { self, table } = this.#context;
@@ -47,7 +48,10 @@ export class HeldWrites {
     });
   }
 
-  /** Only while a quorum is heard: else nobody may come to lead, and the client had better ask elsewhere. */
+  /**
+   * Returns whether a leadership transfer or an election is in progress. An election counts only if a quorum is
+   * reachable; otherwise it may never finish, and the client should try another broker.
+   */
   #isOnItsWay(group: RaftGroup): boolean {
     const { self, table } = this.#context;
     const { raft, id } = group;

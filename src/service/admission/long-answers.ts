@@ -1,20 +1,27 @@
 /**
- * Has long answers made one after the other, a piece in each turn of the event loop. Side by side, a thousand descriptions of
- * a large topic would all be in memory at once, and each turn would take a piece of every one.
+ * Builds large responses one at a time, one chunk per event loop iteration. If they were built concurrently, a
+ * thousand descriptions of a large topic would be in memory together, and every iteration would process a chunk of
+ * each.
  */
 
 import type { Clock } from '../../broker/base/clock.js';
 
 export class LongAnswers {
   readonly #clock: Clock;
-  /** The next one first; one for each call that is open at most. */
+  /**
+   * Callbacks of the waiting responses, in the order in which they will run. Each open request has at most one
+   * entry.
+   */
   readonly #waiting: (() => void)[] = [];
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Resolves when the next piece of an answer may be made. One that has had a turn goes before all that have not. */
+  /**
+   * Resolves when the caller may build its next chunk. A response that has already started takes priority over new
+   * ones.
+   */
   turn(hadTurn: boolean): Promise<void> {
     if (this.#waiting.length === 0) this.#plan();
     return new Promise((resolve) => {

@@ -1,18 +1,18 @@
 /**
- * Producer ids for idempotent producers, each given away once in the life of the cluster.
+ * Allocates producer IDs for idempotent producers. An ID is never reused during the lifetime of the cluster.
  *
- * The controller hands them out in blocks, and a broker gives those of its block away from memory. What a
- * broker has left when it stops is never used; ids below 2^53 last longer than any cluster.
+ * The controller allocates IDs in blocks, and each broker assigns the IDs of its block from memory. IDs that are
+ * unused when a broker stops are discarded, which is harmless because 2^53 IDs are available.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { invariant } from '../../base/invariant.js';
 import { appendCommand, type Submitter } from '../../broker/metadata/submit.js';
 
-/** Producer ids that a broker takes from the controller at a time. */
+/** Number of producer IDs that a broker requests from the controller at a time. */
 const PRODUCER_ID_BLOCK = 1_000;
 
-/** A producer's name and first epoch. */
+/** A producer ID and its initial epoch. */
 export interface ProducerIdentity {
   readonly producerId: number;
   readonly producerEpoch: number;
@@ -22,7 +22,7 @@ export class ProducerIds {
   readonly #broker: Submitter;
   #next = 0;
   #end = 0;
-  /** The one call for a block that is under way. */
+  /** The in-flight request for a new block of IDs, shared by all waiting callers. */
   #refill: Promise<void> | undefined;
 
   constructor(broker: Submitter) {
@@ -30,16 +30,17 @@ export class ProducerIds {
   }
 
   /**
-   * An identity that nobody else has or will have.
+   * Allocates a producer ID that is unique in the cluster.
    *
-   * @throws BellwetherError NO_LEADER without a controller, COMMIT_TIMEOUT.
+   * @throws BellwetherError NO_LEADER if there is no controller, COMMIT_TIMEOUT.
    */
   async take(timeoutMs: number): Promise<ProducerIdentity> {
     const { clock } = this.#broker;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     while (this.#next === this.#end) {
       const leftMs = deadlineMs - clock.monotonicMs();
-      if (leftMs <= 0) throw new BellwetherError('COMMIT_TIMEOUT', 'no producer ids were handed out in time');
+      if (leftMs <= 0)
+        throw new BellwetherError('COMMIT_TIMEOUT', 'timed out while allocating a producer ID');
       this.#refill ??= this.#takeBlock(leftMs).finally(() => (this.#refill = undefined));
       await this.#refill;
     }
@@ -48,12 +49,15 @@ export class ProducerIds {
     return { producerId, producerEpoch: 0 };
   }
 
-  /** A block whose command timed out may have been handed out: its ids are lost, nobody gets them. */
+  /**
+   * Requests a new block of IDs from the controller. If the request times out but still commits, that block is
+   * never used.
+   */
   async #takeBlock(timeoutMs: number): Promise<void> {
     const count = PRODUCER_ID_BLOCK;
     const { result } = await appendCommand(this.#broker, { kind: 'takeProducerIds', count }, timeoutMs);
     const { firstProducerId } = result;
-    invariant(firstProducerId !== undefined, 'producer ids that were taken are named');
+    invariant(firstProducerId !== undefined, 'the result of takeProducerIds includes the first producer ID');
     this.#next = firstProducerId;
     this.#end = firstProducerId + count;
   }

@@ -1,20 +1,26 @@
-/** How much each user writes and reads at this broker: whoever is beyond its quota waits until that is made up for. */
+/**
+ * Enforces per-user produce and fetch byte rate quotas on this broker. A user who exceeds the quota is delayed
+ * until the average rate is back within it.
+ */
 
 import { USERS_MAX } from '../../base/limits.js';
 import type { Clock } from '../../broker/base/clock.js';
 
 export type Direction = 'write' | 'read';
 
-/** What a user who was idle may move at once, by the time that it takes. */
+/**
+ * Burst allowance: a user who has been idle may transfer this many milliseconds' worth of quota without being
+ * throttled.
+ */
 const BURST_MS = 1_000;
 
-/** How fast a caller may go. */
+/** Rate limiter for one user's quota. */
 export interface Pace {
-  /** Bytes that should be moved at once, at most. */
+  /** Maximum number of bytes to transfer in one response. */
   readonly bytesMax: number;
-  /** How long to wait before more is moved. */
+  /** Returns the time to wait before transferring more bytes. */
   delayMs(direction: Direction): number;
-  /** Counts what was moved. */
+  /** Records transferred bytes against the quota. */
   moved(direction: Direction, bytes: number): void;
 }
 
@@ -22,7 +28,7 @@ export const UNLIMITED: Pace = { bytesMax: Infinity, delayMs: () => 0, moved: ()
 
 export class Quotas {
   readonly #clock: Clock;
-  /** When all that was moved is through at the pace of the quota, by direction and user. */
+  /** Time at which all recorded bytes will have been paid off at the quota rate, keyed by direction and user. */
   readonly #throughMs = new Map<string, number>();
 
   constructor(clock: Clock) {

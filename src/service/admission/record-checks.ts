@@ -1,6 +1,6 @@
 /**
- * Looks into compressed batches before they are appended, as one wrong count would end every reader of the partition.
- * Batches of one partition come out in the order in which they went in, however long each takes.
+ * Validates the records in compressed batches before they are appended, because one incorrect record count would
+ * break every consumer of the partition. The batches of a partition complete validation in arrival order.
  */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { GroupId } from '../../raft/types.js';
@@ -16,7 +16,10 @@ import type { Clock } from '../../broker/base/clock.js';
 export class RecordChecks {
   readonly #clock: Clock;
   readonly #decompress: Decompress;
-  /** Of each partition with batches that are looked into: settles with the last of them, and never rejects. */
+  /**
+   * For each partition with validations in progress, a promise that resolves when the last one finishes. It never
+   * rejects.
+   */
   readonly #last = new Map<GroupId, Promise<void>>();
 
   constructor(clock: Clock, decompress: Decompress) {
@@ -25,12 +28,15 @@ export class RecordChecks {
   }
 
   /**
-   * Undefined where there is nothing to wait for. Else resolves when the batch may be appended, with the greatest
-   * timestamp of its records: what is appended without a further wait overtakes none and is not overtaken.
+   * Queues a batch for validation. Resolves to the maximum record timestamp when the batch may be appended. To
+   * preserve ordering, the caller must then append it without awaiting anything else. Returns undefined if the
+   * batch is uncompressed and no earlier batch is queued.
    *
-   * One batch of a partition is looked into at a time, so that large ones of one partition do not hold up all others.
+   * Each partition validates one batch at a time, so that large batches in one partition do not delay all other
+   * partitions.
    *
-   * @throws BellwetherError CORRUPT_RECORD_BATCH, RECORD_BATCH_TOO_LARGE; REQUEST_TIMEOUT when its turn comes too late.
+   * @throws BellwetherError CORRUPT_RECORD_BATCH, RECORD_BATCH_TOO_LARGE, or REQUEST_TIMEOUT if the deadline passes
+   * in the queue.
    */
   check(
     group: GroupId,
@@ -63,7 +69,8 @@ export class RecordChecks {
 }
 
 function tooLate(): BellwetherError {
-  const message = 'the deadline passed while other compressed batches of the partition were looked into';
+  const message =
+    'the request timed out while earlier compressed batches for the partition were being validated';
   return new BellwetherError('REQUEST_TIMEOUT', message);
 }
 

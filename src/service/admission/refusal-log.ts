@@ -1,4 +1,4 @@
-/** Counts the callers who were refused, and logs who was refused what: once a second at most, however often they call. */
+/** Counts authentication and authorization failures, and logs at most one of them per second. */
 
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { BrokerMetrics } from '../../metrics/broker-metrics.js';
@@ -22,7 +22,11 @@ export class RefusalLog {
     this.#context = context;
   }
 
-  /** @param address - Where the caller is. */
+  /**
+   * Records an authentication or authorization failure.
+   *
+   * @param address - The client's address.
+   */
   note({ reason, message, metadata }: BellwetherError, address: string): void {
     const { clock, log, metrics } = this.#context;
     const { right } = metadata;
@@ -33,7 +37,7 @@ export class RefusalLog {
       this.#untold += 1;
       return;
     }
-    log(`refused a caller: ${message}`, { reason, ...metadata, address, others: this.#untold }, 'info');
+    log(`access denied: ${message}`, { reason, ...metadata, address, others: this.#untold }, 'info');
     this.#toldMs = nowMs;
     this.#untold = 0;
   }

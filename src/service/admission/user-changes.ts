@@ -1,4 +1,4 @@
-/** Tells whatever goes on for long that users have changed: its caller may have lost the right to it. */
+/** Notifies long-running requests when users change, so that they can check the caller's permissions again. */
 
 import type { ClusterChange } from '../../cluster/cluster-types.js';
 import type { ClusterEvents } from '../../broker/metadata/cluster-host.js';
@@ -6,7 +6,7 @@ import type { ClusterEvents } from '../../broker/metadata/cluster-host.js';
 export class UserChanges implements ClusterEvents {
   readonly #looks = new Set<() => void>();
 
-  /** Has `look` called after each change; the returned function ends that. */
+  /** Calls `listener` after each change to a user. Returns a function that removes the listener. */
   watch(look: () => void): () => void {
     this.#looks.add(look);
     return () => {

@@ -1,4 +1,7 @@
-/** Logins with a token by SASL (RFC 4422): the mechanisms that Kafka's clients have in common. */
+/**
+ * SASL authentication (RFC 4422) with a token as the password, using the mechanisms that Kafka clients commonly
+ * support.
+ */
 
 import { type TokenRecord, tokenId } from '../../cluster/users.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -11,20 +14,24 @@ import type { AuthBroker } from './auth-broker.js';
 export const MECHANISMS = ['SCRAM-SHA-256', 'PLAIN'] as const;
 export type Mechanism = (typeof MECHANISMS)[number];
 
-/** What a message of the client comes to. */
+/** The result of processing one SASL message from the client. */
 export interface LoginStep {
   readonly reply: Uint8Array;
-  /** As whom the client calls from now on; undefined while there is more to say. */
+  /** The authenticated caller, or undefined if the exchange needs more messages. */
   readonly caller: Caller | undefined;
 }
 
-/** Takes the client's messages in turn. @throws BellwetherError UNAUTHENTICATED: the login has failed */
+/**
+ * Processes the next SASL message from the client.
+ *
+ * @throws BellwetherError UNAUTHENTICATED if authentication fails.
+ */
 export type Login = (message: Uint8Array) => LoginStep;
 
-/** What a message proves. */
+/** The result of checking one SASL message against the user's tokens. */
 interface Proof {
   readonly user: string;
-  /** Undefined for none: the login has failed. */
+  /** The matching token, 'awaited' if the exchange needs another message, or undefined if authentication failed. */
   readonly token: TokenRecord | 'awaited' | undefined;
   readonly reply: string;
 }
@@ -44,13 +51,13 @@ export function beginLogin(
     if (token !== undefined) {
       return { reply: encodeUtf8(reply), caller: { address, user, loginToken: tokenId(token) } };
     }
-    const error = new BellwetherError('UNAUTHENTICATED', 'there is no such user with such a token');
+    const error = new BellwetherError('UNAUTHENTICATED', 'authentication failed: invalid user name or token');
     clientState.callers.refusals.note(error, address);
     throw error;
   };
 }
 
-/** One message: whom to act for, who it is, and the token. */
+/** Implements SASL/PLAIN, whose single message contains the authorization identity, the user name and the token. */
 function plain(tokensOf: TokensOf): (message: string) => Proof {
   return (message) => {
     const [actsFor = '', user = '', secret = ''] = message.split('\0');
@@ -73,7 +80,10 @@ function scram(tokensOf: TokensOf): (message: string) => Proof {
   };
 }
 
-/** Has `ended` called once the token of a login was revoked. Returns what ends the watch. */
+/**
+ * Calls `ended` when the token that authenticated the connection is revoked. Returns a function that stops
+ * watching.
+ */
 export function followLogin(
   _broker: AuthBroker,
   { ended }: { readonly ended: () => void },

@@ -1,4 +1,4 @@
-/** Users of the cluster: their tokens, and what each may do. */
+/** Operations that manage users, their tokens and their grants. */
 
 import { checkFeatureLevel } from '../../broker/base/errors.js';
 import { submitCommand } from '../../broker/metadata/submit.js';
@@ -18,7 +18,7 @@ export interface UserRequest {
 
 function checkUser({ user }: UserRequest): void {
   if (!isUserName(user))
-    throw invalid('user', 'must have 1 to 64 characters a-z, A-Z, 0-9, ".", "_", "@" or "-"', user);
+    throw invalid('user', 'must be 1 to 64 characters from a-z, A-Z, 0-9, ".", "_", "@" and "-"', user);
 }
 
 async function submit(
@@ -27,16 +27,23 @@ async function submit(
   timeoutMs: number,
 ): Promise<void> {
   checkUser(command);
-  checkFeatureLevel(broker.cluster.state.featureLevel, 2, 'to change users');
+  checkFeatureLevel(broker.cluster.state.featureLevel, 2, 'to manage users');
   await submitCommand(broker, command, timeoutMs);
 }
 
 export interface AddUserRequest extends UserRequest {
-  /** What the user may write, and read, in a second at each broker: 0 for any number; as it is where it is left out. */
+  /**
+   * Quota in bytes per second, applied separately to writes and reads on each broker. 0 means unlimited. If
+   * omitted, the quota is unchanged.
+   */
   readonly bytesPerSecond?: number | undefined;
 }
 
-/** Adds a user; one that is there stays. @throws BellwetherError USER_CHANGE_REFUSED, or as `submitCommand` */
+/**
+ * Creates a user, or updates the quota of an existing user.
+ *
+ * @throws BellwetherError USER_CHANGE_REFUSED, or any error of `submitCommand`.
+ */
 export async function addUser(
   broker: AuthBroker,
   { user, bytesPerSecond }: AddUserRequest,
@@ -49,7 +56,11 @@ export async function addUser(
   await submit(broker, { kind: 'putUser', user, ...quota }, timeoutMs);
 }
 
-/** Its tokens and grants go too, and what it has open ends. @throws BellwetherError USER_NOT_FOUND, or as `submitCommand` */
+/**
+ * Deletes a user with all tokens and grants, and closes the user's open streams.
+ *
+ * @throws BellwetherError USER_NOT_FOUND, or any error of `submitCommand`.
+ */
 export async function removeUser(
   broker: AuthBroker,
   { user }: UserRequest,
@@ -58,7 +69,7 @@ export async function removeUser(
   await submit(broker, { kind: 'removeUser', user }, timeoutMs);
 }
 
-/** Users by name, and whether their rights hold at this broker. */
+/** Returns all users sorted by name, and whether authorization is enabled on this broker. */
 export function listUsers(broker: AuthBroker): {
   readonly users: readonly User[];
   readonly areRightsHeld: boolean;
@@ -67,13 +78,18 @@ export function listUsers(broker: AuthBroker): {
   return { users, areRightsHeld: broker.options.admins !== undefined };
 }
 
-/** Makes a token, which nobody can be told again. @throws BellwetherError USER_NOT_FOUND, USER_CHANGE_REFUSED, or as `submitCommand` */
+/**
+ * Creates a token for a user. The token is returned once and cannot be retrieved later.
+ *
+ * @throws BellwetherError USER_NOT_FOUND, USER_CHANGE_REFUSED, or any error of `submitCommand`.
+ */
 export async function createToken(
   broker: AuthBroker,
   { user }: UserRequest,
   { timeoutMs }: Call,
 ): Promise<{ readonly id: string; readonly token: string }> {
-  if (user === ANONYMOUS) throw invalid('user', 'is whoever shows no token', user);
+  if (user === ANONYMOUS)
+    throw invalid('user', 'must not be the anonymous user, which cannot have tokens', user);
   const token = makeToken();
   const sha256 = hashOf(token);
   const createdMs = Math.floor(broker.clock.wallMs());
@@ -86,7 +102,11 @@ export interface RevokeTokenRequest extends UserRequest {
   readonly id: string;
 }
 
-/** What the token has open ends. @throws BellwetherError USER_NOT_FOUND, or as `submitCommand` */
+/**
+ * Revokes a token and closes the streams and SASL sessions that authenticated with it.
+ *
+ * @throws BellwetherError USER_NOT_FOUND, or any error of `submitCommand`.
+ */
 export async function revokeToken(
   broker: AuthBroker,
   { user, id }: RevokeTokenRequest,
@@ -101,7 +121,11 @@ export interface ChangeGrantsRequest extends UserRequest {
   readonly remove: readonly Grant[];
 }
 
-/** Grants rights and takes others away. @throws BellwetherError USER_NOT_FOUND, USER_CHANGE_REFUSED, or as `submitCommand` */
+/**
+ * Adds and removes grants for a user.
+ *
+ * @throws BellwetherError USER_NOT_FOUND, USER_CHANGE_REFUSED, or any error of `submitCommand`.
+ */
 export async function changeGrants(
   broker: AuthBroker,
   { user, add, remove }: ChangeGrantsRequest,
@@ -112,16 +136,20 @@ export async function changeGrants(
   grants.forEach(checkGrant);
   const twice = grants.find((grant, i) => grants.findIndex((each) => isSameGrant(each, grant)) !== i);
   if (twice !== undefined)
-    throw invalid('grants', 'must not name a right twice', `${twice.right} ${twice.name}`);
+    throw invalid('grants', 'must not contain the same grant twice', `${twice.right} ${twice.name}`);
   await submit(broker, { kind: 'changeGrants', user, add, remove }, timeoutMs);
 }
 
-/** NAME or PREFIX*, where the right is on topics or groups; nothing where it is on the cluster. */
+/**
+ * Validates the resource name of a grant: NAME or PREFIX* for a topic or consumer group permission, and empty for a
+ * cluster permission.
+ */
 function checkGrant({ right, name }: Grant): void {
   const kind = RIGHT_ON[right];
   if (kind === 'cluster' && name !== '')
-    throw invalid('grants.name', `must be empty: "${right}" is on the cluster`, name);
+    throw invalid('grants.name', `must be empty because "${right}" is a cluster permission`, name);
   if (kind === 'cluster') return;
   checkName('grants.name', name);
-  if (name.slice(0, -1).includes('*')) throw invalid('grants.name', 'may have a "*" at its end only', name);
+  if (name.slice(0, -1).includes('*'))
+    throw invalid('grants.name', 'may contain "*" only as the last character', name);
 }

@@ -1,4 +1,7 @@
-/** What a caller may do, by the rights in the cluster metadata. They hold at a broker that was told its administrators. */
+/**
+ * Authorizes callers against the grants in the cluster metadata. Start the broker with `--admins` to enable
+ * authorization.
+ */
 
 import { type Pace, UNLIMITED } from '../admission/quotas.js';
 import { covers, type Grant, type Right, RIGHT_ON, RIGHTS, tokenId } from '../../cluster/users.js';
@@ -9,47 +12,54 @@ import { hashOf } from '../../security/tokens.js';
 import type { Callers } from '../admission/callers.js';
 import type { CallBroker } from './call-broker.js';
 
-/** By what a caller shows who it is; by nothing, it is anonymous. */
+/** The credentials that a caller presented. A caller without credentials is anonymous. */
 export interface Shown {
-  /** Name in a certificate, or of a login. */
+  /** User name from the client certificate or from SASL authentication. */
   readonly user?: string;
-  /** The token that came with the call, as it came; it goes before the name. */
+  /** The unverified token that was sent with the request. It takes precedence over `user`. */
   readonly token?: string;
-  /** Id of the token by which `user` has logged in: the login ends with it. */
+  /** ID of the token that `user` authenticated with over SASL. Revoking the token ends the session. */
   readonly loginToken?: string;
 }
 
-/** What operations ask for, each with the rights that suffice. `admin` always does. */
+/** Maps each action to the permissions that allow it. The `admin` permission allows every action. */
 const SUFFICIENT = {
   read: ['read', 'manage'],
   write: ['write', 'manage'],
   manage: ['manage'],
-  /** To hear of a topic. */
+  /** View a topic's metadata. */
   describe: ['read', 'write', 'manage', 'monitor'],
   use: ['use'],
-  /** To hear of a consumer group. */
+  /** View a consumer group's metadata. */
   describeGroup: ['use', 'monitor'],
   monitor: ['monitor'],
   admin: ['admin'],
-  /** To hear where brokers are. */
+  /** Discover the brokers' addresses. */
   connect: RIGHTS,
 } as const satisfies Record<string, readonly Right[]>;
 
 export type Asked = keyof typeof SUFFICIENT;
 
 export interface Access {
-  /** Without a name: on any topic, or group, at all. */
+  /**
+   * Returns whether the caller may perform an action on the named topic or group. Without `name`, a permission on
+   * any topic or group is sufficient.
+   */
   may(asked: Asked, name?: string): boolean;
-  /** @throws BellwetherError PERMISSION_DENIED, UNAUTHENTICATED; the same whether what is named exists or not */
+  /**
+   * Throws unless the caller may perform the action. The error does not reveal whether the named resource exists.
+   *
+   * @throws BellwetherError PERMISSION_DENIED, UNAUTHENTICATED
+   */
   check(asked: Asked, name?: string): void;
-  /** How fast records may be written and read. */
+  /** Rate limiter for the caller's produce and fetch quota. */
   readonly pace: Pace;
 }
 
-/** Of an administrator, and of everybody where rights do not hold. */
+/** Unrestricted access, given to administrators and, if authorization is disabled, to all callers. */
 export const EVERYTHING: Access = { may: () => true, check: () => undefined, pace: UNLIMITED };
 
-/** Whether a caller may see the metrics; undefined where rights do not hold. */
+/** Returns whether a caller may read the metrics, or undefined if authorization is disabled. */
 export function mayMonitor(
   broker: CallBroker,
   callers: Callers,
@@ -65,7 +75,10 @@ export function mayMonitor(
   }
 }
 
-/** Who a caller is, and whether it has any right; the latter is undefined where rights do not hold. */
+/**
+ * Returns the caller's user name and whether the caller has any permission. `hasPermissions` is undefined if
+ * authorization is disabled.
+ */
 export function identify(
   broker: CallBroker,
   callers: Callers,
@@ -80,7 +93,11 @@ export function identify(
 
 type Users = CallBroker['cluster']['state']['users'];
 
-/** @throws BellwetherError UNAUTHENTICATED for a token that is not known, or not any more */
+/**
+ * Authenticates a caller and returns its permissions and quota.
+ *
+ * @throws BellwetherError UNAUTHENTICATED if the token is unknown or revoked.
+ */
 export function accessOf(
   { options: { admins }, cluster }: CallBroker,
   callers: Callers,
@@ -109,16 +126,20 @@ export function accessOf(
 
 function userOf(users: Users, { user, token, loginToken }: Shown): string | BellwetherError {
   if (token !== undefined) {
-    const unknown = 'the token is not known: it is wrong, or was revoked';
+    const unknown = 'the token is invalid or has been revoked';
     return users.ofToken(hashOf(token)) ?? new BellwetherError('UNAUTHENTICATED', unknown);
   }
   if (user === undefined) return ANONYMOUS;
   const isOver =
     loginToken !== undefined && !users.get(user)?.tokens.some((each) => tokenId(each) === loginToken);
   if (!isOver) return user;
-  return new BellwetherError('UNAUTHENTICATED', `the token by which ${user} has logged in was revoked`, {
-    metadata: { user },
-  });
+  return new BellwetherError(
+    'UNAUTHENTICATED',
+    `the token that user ${user} authenticated with has been revoked`,
+    {
+      metadata: { user },
+    },
+  );
 }
 
 function isAllowed(grants: readonly Grant[], asked: Asked, name: string | undefined): boolean {
@@ -129,7 +150,8 @@ function isAllowed(grants: readonly Grant[], asked: Asked, name: string | undefi
       (sufficient.includes(right) &&
         (name === undefined || RIGHT_ON[right] === 'cluster' || covers(on, name))),
   );
-  // Whoever uses groups must find their coordinators, which lead the partitions of this topic.
+  // A user of any consumer group may describe `__consumer_offsets`, because group coordinators are the leaders of
+  // its partitions.
   const isOfGroups = asked === 'describe' && name === GROUPS_TOPIC;
   return isGranted || (isOfGroups && isAllowed(grants, 'use', undefined));
 }
@@ -140,10 +162,14 @@ function refusal(user: string, asked: Asked, name: string | undefined): Bellweth
   const on = kind === 'cluster' ? '' : ` on ${name === undefined ? `any ${kind}` : `${kind} ${name}`}`;
   const metadata = { user, right, on: kind, ...(name !== undefined && { [kind]: name }) };
   if (user !== ANONYMOUS) {
-    return new BellwetherError('PERMISSION_DENIED', `user ${user} lacks the right "${right}"${on}`, {
-      metadata,
-    });
+    return new BellwetherError(
+      'PERMISSION_DENIED',
+      `user ${user} does not have the "${right}" permission${on}`,
+      {
+        metadata,
+      },
+    );
   }
-  const message = `whoever shows no token and no certificate lacks the right "${right}"${on}`;
+  const message = `authentication required: anonymous clients do not have the "${right}" permission${on}`;
   return new BellwetherError('UNAUTHENTICATED', message, { metadata });
 }

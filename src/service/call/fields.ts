@@ -1,4 +1,6 @@
-/** Checks of what a request says: each refuses with INVALID_REQUEST and names the field as the protocol does. */
+/**
+ * Validates request fields. Each check throws INVALID_REQUEST and identifies the field by its name in the protocol.
+ */
 
 import { topicNameProblem } from '../../cluster/topic-name.js';
 import { addressProblem, isBrokerName, splitAddress } from '../../base/config.js';
@@ -22,47 +24,47 @@ export function checkPartitionRef({ topic, partition }: PartitionRef): void {
   checkInt('partition', partition, 0, INT32_MAX);
 }
 
-/** An integer in [min, max]. Undefined, where it may be left out, is right. */
+/** Checks that an optional value is an integer from `min` to `max`, inclusive. */
 export function checkInt(field: string, value: number | undefined, min: number, max: number): void {
   if (value === undefined || (Number.isInteger(value) && value >= min && value <= max)) return;
   throw invalid(field, `must be an integer from ${String(min)} to ${String(max)}`, value);
 }
 
-/** An offset, or a time in milliseconds since the Unix epoch: an integer from 0. */
+/** Checks that an optional offset or timestamp is a non-negative integer. */
 export function checkOffset(field: string, value: number | undefined): void {
   if (value === undefined || (Number.isSafeInteger(value) && value >= 0)) return;
-  throw invalid(field, 'must be an integer from 0', value);
+  throw invalid(field, 'must be a non-negative integer', value);
 }
 
-/** The name of a broker or a consumer group that should be there. */
+/** Checks the length of a name that refers to an existing broker or consumer group. */
 export function checkName(field: string, value: string | undefined): void {
   if (value === '') throw invalid(field, 'must not be empty');
   if (value === undefined || value.length <= NAME_CHARACTERS_MAX) return;
   throw invalid(field, `must have at most ${String(NAME_CHARACTERS_MAX)} characters`);
 }
 
-/** The name of a broker that may not be there yet. */
+/** Checks the length and characters of the ID of a new broker. */
 export function checkBrokerName(field: string, value: string): void {
   if (isBrokerName(value)) return;
-  throw invalid(field, 'must have 1 to 64 characters a-z, A-Z, 0-9, ".", "_" or "-"', value);
+  throw invalid(field, 'must be 1 to 64 characters from a-z, A-Z, 0-9, ".", "_" and "-"', value);
 }
 
-/** HOST:PORT with a port that others can connect to. */
+/** Checks that an address has the format HOST:PORT and a non-zero port. */
 export function checkAddress(field: string, value: string): void {
   const problem = addressProblem(value);
   if (problem !== undefined) throw invalid(field, problem, value);
   if (splitAddress(value).port === 0) {
-    throw invalid(field, 'must have the port that the broker listens on', value);
+    throw invalid(field, 'must specify the port that the broker listens on, not 0', value);
   }
 }
 
-/** A list without a name that stands in it twice. */
+/** Checks that a list of broker IDs has no duplicates. */
 export function checkDistinct(field: string, value: readonly string[]): void {
   const twice = value.find((each, i) => value.indexOf(each) !== i);
-  if (twice !== undefined) throw invalid(field, 'must not name a broker twice', twice);
+  if (twice !== undefined) throw invalid(field, 'must not contain the same broker twice', twice);
 }
 
-/** A list of `min` to `max` elements. */
+/** Checks that a list has from `min` to `max` elements. */
 export function checkCount(field: string, value: readonly unknown[], min: number, max: number): void {
   if (value.length >= min && value.length <= max) return;
   throw invalid(field, `must have ${String(min)} to ${String(max)} elements`, value.length);

@@ -1,4 +1,4 @@
-/** The partition that a request means, and its replica where this broker leads it. */
+/** Resolves the partition in a request to its replica assignment or to the leader replica on this broker. */
 
 import { noLeader, unknownTopicId } from '../../broker/base/errors.js';
 import type { PartitionHost } from '../../broker/partition/partition-host.js';
@@ -7,14 +7,19 @@ import { isLaterTopic } from '../../cluster/topic-id.js';
 import type { PartitionRef } from './operation.js';
 import type { CallBroker } from './call-broker.js';
 
-/** @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID; NO_LEADER while this broker cannot know */
+/**
+ * Returns the replica assignment of a partition, after checking the topic ID if the request has one.
+ *
+ * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, or NO_LEADER if this broker's metadata may
+ * be stale.
+ */
 export function assignmentOf(
   broker: CallBroker,
   { topic, partition, topicId = '' }: PartitionRef,
 ): PartitionAssignment {
   const own = topicId === '' ? undefined : broker.cluster.state.topicId(topic);
   if (own !== undefined && own !== topicId) {
-    // This broker has not heard yet that its topic was deleted, and another one created.
+    // A newer topic ID means that the topic was deleted and recreated, and this broker's metadata is stale.
     if (isLaterTopic(topicId, own)) throw noLeader({ topic, partition });
     throw unknownTopicId({ topic, partition }, topicId, own);
   }
@@ -22,9 +27,10 @@ export function assignmentOf(
 }
 
 /**
- * The replica of a partition that this broker leads: where writes go, and reads that must miss nothing.
+ * Returns the local replica of a partition that this broker leads. Writes, and reads that need the latest data,
+ * must use the leader.
  *
- * @throws BellwetherError as `assignmentOf`, NOT_LEADER, NO_LEADER
+ * @throws BellwetherError NOT_LEADER, NO_LEADER, or any error of `assignmentOf`.
  */
 export function leaderReplica(broker: CallBroker, ref: PartitionRef): PartitionHost {
   const assignment = assignmentOf(broker, ref);
@@ -34,7 +40,11 @@ export function leaderReplica(broker: CallBroker, ref: PartitionRef): PartitionH
   return replica;
 }
 
-/** The same once a quorum has confirmed that this broker leads. @throws As `PartitionHost.confirmLeadership`, too. */
+/**
+ * Returns the local leader replica after a quorum has confirmed that this broker is still the leader.
+ *
+ * @throws BellwetherError Any error of `leaderReplica` or `PartitionHost.confirmLeadership`.
+ */
 export async function confirmedReplica(
   broker: CallBroker,
   ref: PartitionRef,

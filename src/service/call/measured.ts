@@ -1,10 +1,13 @@
-/** Counts and times the operations of a broker, whichever protocol a call came by. */
+/** Records request counts and latencies for the broker's operations, for all protocols. */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { GRPC_CODE } from '../../errors/error-table.js';
 import type { CallBroker } from './call-broker.js';
 
-/** Writes have times of their own, and these last for as long as somebody waits, or reads. */
+/**
+ * Operations excluded from the request latency histogram. Produce requests have their own latency metrics, and the
+ * others are long polls or streams.
+ */
 const UNTIMED: ReadonlySet<string> = new Set([
   'produce',
   'openProduceStream',
@@ -19,10 +22,10 @@ const UNTIMED: ReadonlySet<string> = new Set([
 
 const CODE_NAMES = new Map<number, string>(Object.entries(GRPC_CODE).map(([name, code]) => [code, name]));
 
-/** What a client is told of a defect. */
+/** The error under which unexpected exceptions are counted. Clients also receive them as INTERNAL. */
 const INTERNAL = new BellwetherError('INTERNAL', '');
 
-/** What runs the calls of one operation, and takes in how each ends. */
+/** Returns a wrapper that runs a request of the given operation and records its status code and latency. */
 export function measured(
   { metrics, clock }: CallBroker,
   operation: string,

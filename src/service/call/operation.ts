@@ -1,44 +1,53 @@
-/** What every operation of a broker is called with, whichever listener the call came in by. */
+/** The request context that every operation receives, regardless of the listener that the request arrived on. */
 
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Access, Shown } from './access.js';
 import type { Reach } from './reach.js';
 import type { ClientState } from '../admission/client-state.js';
 
-/** The caller of an operation. */
+/** The credentials and address of the client that sent a request. */
 export interface Caller extends Shown {
-  /** Where the call comes from: HOST:PORT, or a name. */
+  /** The client's HOST:PORT, or a descriptive name. */
   readonly address: string;
 }
 
 export interface CallOptions {
-  /** How long the operation may take. */
+  /** Maximum time that the operation may take. */
   readonly timeoutMs: number;
-  /** Aborted once nobody waits for the result: a long poll ends then. */
+  /** Aborted when the client cancels the request or disconnects. This ends a long poll. */
   readonly signal?: AbortSignal | undefined;
-  /** Calls back once the answer has left this process, or its client is gone. Left out: the answer waits nowhere. */
+  /**
+   * Registers a callback for when the response has been sent or the client has disconnected. Omit it if the
+   * response is not buffered.
+   */
   readonly onDelivered?: ((listener: () => void) => void) | undefined;
 }
 
-/** What an operation knows of its call. */
+/** The context of one request. */
 export interface Call extends CallOptions {
   readonly caller: Caller;
   readonly clientState: ClientState;
-  /** Where the caller reaches the brokers. */
+  /** The broker addresses to advertise to this caller. */
   readonly reach: Reach;
-  /** What of it the caller may see, and do. That it may call at all was checked before. */
+  /**
+   * The caller's permissions, for per-resource checks and for filtering results. The operation's authorization rule
+   * has already passed.
+   */
   readonly access: Access;
   /**
-   * For what goes on after the call was taken: `end` is called with the error once the caller has lost the right to it.
-   * Returns what ends the watch.
+   * Registers a callback for long-running requests: `end` is called with the error if the caller loses
+   * authorization for the request. Returns a function that removes the callback.
    */
   readonly whenRefused: (end: (error: BellwetherError) => void) => () => void;
 }
 
-/** Names a partition in a request. */
+/** Identifies a partition in a request. */
 export interface PartitionRef {
   readonly topic: string;
   readonly partition: number;
-  /** Identity of the topic that is meant; any other is refused. Empty or left out: whichever has the name. */
+  /**
+   * Expected topic ID. The request is rejected if the topic has a different ID. If empty or omitted, only the name
+   * is matched.
+   */
   readonly topicId?: string | undefined;
 }

@@ -1,4 +1,4 @@
-/** Slows callers down to their quotas. */
+/** Throttles callers that exceed their quotas. */
 
 import type { Fetched } from '../../broker/partition/partition-host.js';
 import type { Direction } from '../admission/quotas.js';
@@ -6,8 +6,11 @@ import type { Call } from './operation.js';
 import type { CallBroker } from './call-broker.js';
 
 /**
- * Waits until the caller may go on, for half of its time at most: it is slowed down, not refused. Returns what is left, and no
- * promise where there is nothing to wait for: what is written in one turn has its place in the log then.
+ * Delays a request that exceeds the caller's quota, and returns the remaining timeout. The delay is at most half of
+ * the timeout, so that the request is slowed down but does not fail.
+ *
+ * Returns a number instead of a promise if there is no delay, so that an unthrottled write is appended in the same
+ * event loop iteration and keeps its order.
  */
 export function paced(
   broker: CallBroker,

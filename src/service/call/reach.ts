@@ -1,6 +1,7 @@
 /**
- * Where the callers of a listener reach the brokers. Those outside of a container network, say, do so by other addresses than
- * those inside, and each is told its own. `peers` are other brokers, which call for whoever looks at their console.
+ * The network that a listener serves, which determines the broker addresses advertised to its callers. For example,
+ * clients outside a container network need different addresses than clients inside it. `peers` is for brokers that
+ * call on behalf of console users.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -9,7 +10,10 @@ import type { CallBroker } from './call-broker.js';
 
 export type Side = 'inside' | 'outside' | 'peers';
 
-/** HOST:PORT of a broker; empty where that is not known, or it does not listen for them. */
+/**
+ * Looks up the advertised HOST:PORT of a broker. The result is empty if the address is unknown or the broker has no
+ * such listener.
+ */
 export interface Reach {
   readonly address: (id: BrokerId) => string;
   readonly kafkaAddress: (id: BrokerId) => string;
@@ -22,7 +26,7 @@ export function reachOf(broker: CallBroker, side: Side): Reach {
       address(id) {
         if (id === self) return broker.peerAddress;
         const known = cluster.state.brokers.get(id);
-        // One that has never started has no address for clients yet, and nobody reaches it.
+        // A broker without a client address has never started, so it is not reachable yet.
         return known === undefined || known.address === '' ? '' : known.peerAddress;
       },
       kafkaAddress: () => '',
@@ -41,7 +45,10 @@ export function reachOf(broker: CallBroker, side: Side): Reach {
   };
 }
 
-/** The error with the leader's address for these callers, or with no hint where there is none. */
+/**
+ * Rewrites an error's leader hint and message to use the leader's advertised address for this listener. Removes the
+ * hint if the leader has no such address.
+ */
 export function withHintFor({ address: addressOf }: Reach, error: BellwetherError): BellwetherError {
   const { reason, message, metadata, leaderHint: hint } = error;
   if (hint === undefined) return error;

@@ -1,12 +1,13 @@
 /**
- * What each operation asks of its caller. The service checks it before the operation runs; one that is missing here does not
- * compile. Of what stands in the parts of a request, or of a result, the operation itself asks `call.access`.
+ * The authorization rule for each operation. The service applies the rule before it runs the operation, and an
+ * operation without a rule is a compile error. Operations use `call.access` themselves to authorize individual
+ * items of a request or to filter results.
  */
 
 import { GROUPS_TOPIC } from '../../groups/groups-topic.js';
 import type { Access, Asked } from './access.js';
 
-/** Throws what `Access.check` does. */
+/** Authorizes a request. Throws the errors of `Access.check`. */
 export type Rule<Request> = (access: Access, request: Request) => void;
 
 interface OfTopic {
@@ -23,7 +24,10 @@ const onGroup =
   (access, { group }) =>
     access.check(asked, group);
 
-/** On the cluster; or on any topic or group at all, where the operation looks at each by itself. */
+/**
+ * Requires a cluster permission, or a permission on at least one topic or group if the operation authorizes each
+ * resource itself.
+ */
 const anywhere =
   (asked: Asked): Rule<unknown> =>
   (access) =>
@@ -31,7 +35,10 @@ const anywhere =
 
 const anybody: Rule<unknown> = () => undefined;
 
-/** A group may read, and so commit, only what its member may read; what says that there is a group belongs to the group. */
+/**
+ * Requires the read permission on each topic whose offsets are committed or deleted. `__consumer_offsets` is
+ * exempt, because the permission on the group covers the group's own entry there.
+ */
 function checkRead(access: Access, topics: readonly OfTopic[]): void {
   for (const { topic } of topics) if (topic !== GROUPS_TOPIC) access.check('read', topic);
 }
@@ -55,7 +62,7 @@ export const RIGHTS_ASKED = {
   openProduceStream: anywhere('write'),
   initProducer: anywhere('write'),
   fetch: onTopic('read'),
-  /** Each partition has an answer of its own. */
+  /** The operation authorizes each partition separately and returns per-partition errors. */
   fetchPartitions: anybody,
   consume: onTopic('read'),
   listOffset: onTopic('describe'),
@@ -120,12 +127,12 @@ export const RIGHTS_ASKED = {
     checkDescribe(access, topics);
   },
   clusterMap: anywhere('connect'),
-  /** As with Kafka, whoever may see no topic finds none. */
+  /** As in Kafka, a caller without topic permissions gets an empty list instead of an error. */
   lookUpTopics: anybody,
 
-  /** Kafka's clients ask for the brokers before they can be told that they may do nothing. */
+  /** Kafka clients must fetch the broker list before they can receive an authorization error. */
   describeMembers: anybody,
-  /** Clients learn from it where the brokers are. */
+  /** Clients use this operation to discover the brokers, so any permission is sufficient. */
   describeCluster: anywhere('connect'),
   describeHealth: anywhere('monitor'),
   listBrokers: anywhere('monitor'),

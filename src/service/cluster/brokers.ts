@@ -1,4 +1,4 @@
-/** Which brokers are in the cluster, and how they come and go. */
+/** Operations that list, add, remove and replace the brokers of the cluster. */
 
 import { CLUSTER_GROUP, CLUSTER_SUBJECT } from '../../broker/metadata/cluster-host.js';
 import { submitCommand } from '../../broker/metadata/submit.js';
@@ -13,10 +13,13 @@ import { checkAddress, checkBrokerName, checkName } from '../call/fields.js';
 import type { Call } from '../call/operation.js';
 import type { ClusterBroker } from './cluster-broker.js';
 
-/** Reassignments of one RemoveBroker that are under way to the controller at the same time. */
+/** Maximum number of reassignments that one RemoveBroker request submits to the controller concurrently. */
 const MOVES_AT_ONCE = 64;
 
-/** Times that RemoveBroker looks again for partitions that were placed on the broker meanwhile. */
+/**
+ * Maximum number of passes in which RemoveBroker reassigns partitions. Later passes find partitions that were
+ * assigned to the broker in the meantime.
+ */
 const EVACUATION_ROUNDS_MAX = 3;
 
 export interface BrokerRequest {
@@ -24,11 +27,15 @@ export interface BrokerRequest {
 }
 
 export interface AddBrokerRequest extends BrokerRequest {
-  /** HOST:PORT at which the other brokers reach it. */
+  /** Address (HOST:PORT) that other brokers use to connect to the new broker. */
   readonly peerAddress: string;
 }
 
-/** Admits a broker. @throws BellwetherError BROKER_ALREADY_EXISTS, BROKER_CHANGE_REFUSED, or as submitCommand. */
+/**
+ * Adds a broker to the cluster.
+ *
+ * @throws BellwetherError BROKER_ALREADY_EXISTS, BROKER_CHANGE_REFUSED, or any error of `submitCommand`.
+ */
 export async function addBroker(
   broker: ClusterBroker,
   { broker: id, peerAddress }: AddBrokerRequest,
@@ -40,10 +47,12 @@ export async function addBroker(
 }
 
 /**
- * Has everything moved off a broker and lets it go then. Returns once that is decided; the leaders do it in
- * the background. Called again it goes on where it was: it also moves what was placed on it meanwhile.
+ * Reassigns all replicas away from a broker and marks it for removal. Returns once these commands are committed;
+ * the partition leaders move the data in the background. Calling it again resumes the removal and also moves
+ * replicas that were assigned to the broker in the meantime.
  *
- * @throws BellwetherError BROKER_NOT_FOUND, BROKER_CHANGE_REFUSED (nothing was changed), or as submitCommand.
+ * @throws BellwetherError BROKER_NOT_FOUND, BROKER_CHANGE_REFUSED (nothing was changed), or any error of
+ * `submitCommand`.
  */
 export async function removeBroker(
   broker: ClusterBroker,
@@ -68,7 +77,7 @@ function evacuationOf(broker: ClusterBroker, id: BrokerId): readonly Move[] {
   const { topic, partition } = plan.stranded;
   throw new BellwetherError(
     'BROKER_CHANGE_REFUSED',
-    `no other active broker can take the replica of ${topic}/${String(partition)} on ${id}; add a broker first`,
+    `no other active broker is available for the replica of ${topic}/${String(partition)} on ${id}; add a broker first`,
     { metadata: { broker: id, topic, partition: String(partition) } },
   );
 }
@@ -88,9 +97,10 @@ async function submitMoves(
 }
 
 /**
- * Declares a disk lost. A broker that is heard has its disk: the name is a mistake then, or the broker should be removed.
+ * Declares a broker's disk lost. The request is rejected if the broker is alive, because it then still has its
+ * disk: either the ID is wrong or the broker should be removed instead.
  *
- * @throws BellwetherError BROKER_NOT_FOUND, BROKER_CHANGE_REFUSED, or as submitCommand.
+ * @throws BellwetherError BROKER_NOT_FOUND, BROKER_CHANGE_REFUSED, or any error of `submitCommand`.
  */
 export async function replaceBroker(
   broker: ClusterBroker,
@@ -101,26 +111,29 @@ export async function replaceBroker(
   if (broker.cluster.state.brokers.get(id)?.status === 'ACTIVE' && broker.isAlive(id)) {
     throw new BellwetherError(
       'BROKER_CHANGE_REFUSED',
-      `broker ${id} is running with the disk that would be declared lost; stop it first, or, to have it leave, remove it`,
+      `broker ${id} is running with the disk that would be declared lost; stop it first, or use "broker remove" to decommission it`,
       { metadata: { broker: id, status: 'ACTIVE' } },
     );
   }
   await submitCommand(broker, { kind: 'replaceBroker', id }, timeoutMs);
 }
 
-/** Partitions that an answer names. */
+/** Maximum number of example partitions in a `StopCheck`. */
 const EXAMPLES_MAX = 100;
 
 export interface StopCheck {
-  /** Partitions that nobody could write without the broker, or can write now. */
+  /**
+   * Number of partitions with a voter on the broker that would have no in-sync quorum without it, including those
+   * that already have none.
+   */
   readonly blockedPartitions: number;
-  /** The first of them, ordered by topic and partition. */
+  /** Up to `EXAMPLES_MAX` of the blocked partitions, sorted by topic and partition. */
   readonly examples: readonly { readonly topic: string; readonly partition: number }[];
 }
 
 /**
- * Whether a broker can be stopped without a partition becoming unwritable. Of replicas that are not in sync nobody knows
- * whether they have what only the leader has acknowledged, so they do not count.
+ * Checks whether a broker can be stopped without making any partition unavailable for writes. Out-of-sync replicas
+ * do not count toward the quorum, because they may lack records that only the leader has acknowledged.
  *
  * @throws BellwetherError BROKER_NOT_FOUND
  */
@@ -129,7 +142,7 @@ export function checkBrokerStop(broker: ClusterBroker, { broker: id }: BrokerReq
   const { table, cluster } = broker;
   const { state } = cluster;
   if (!state.brokers.has(id)) {
-    throw new BellwetherError('BROKER_NOT_FOUND', `the cluster has no broker ${id}`, {
+    throw new BellwetherError('BROKER_NOT_FOUND', `broker ${id} is not a member of the cluster`, {
       metadata: { broker: id },
     });
   }
@@ -150,17 +163,19 @@ export function checkBrokerStop(broker: ClusterBroker, { broker: id }: BrokerReq
 export interface BrokerDescription extends BrokerRegistration {
   readonly alive: boolean;
   readonly controller: boolean;
-  /** Partitions that it leads, as this broker knows. */
+  /** Number of partitions that the broker leads, according to the responding broker. */
   readonly leaderCount: number;
-  /** Partitions of which it keeps a replica, those on their way included. */
+  /** Number of partitions with a replica on the broker, including replicas that a reassignment is adding. */
   readonly replicaCount: number;
-  /** Release that it runs; empty before this broker has heard it. */
+  /** Software version of the broker, or empty if it has not been reported to the responding broker yet. */
   readonly version: string;
-  /** Highest feature level that it knows; 0 before this broker has heard it. */
+  /**
+   * Highest feature level that the broker supports, or 0 if it has not been reported to the responding broker yet.
+   */
   readonly featureLevel: number;
 }
 
-/** All brokers, ordered by id. */
+/** Returns all brokers, sorted by ID. */
 export function listBrokers(
   broker: ClusterBroker,
   _: unknown,

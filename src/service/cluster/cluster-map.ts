@@ -1,4 +1,7 @@
-/** The whole cluster in few bytes, for who looks at it: each broker once by name, and then by its place in that list. */
+/**
+ * A compact overview of the cluster for the web console. Broker IDs are listed once, and other fields refer to them
+ * by index.
+ */
 
 import { placeOf } from '../../cluster/desired.js';
 import type { BrokerId } from '../../raft/types.js';
@@ -7,28 +10,32 @@ import type { Call } from '../call/operation.js';
 import { sortedTopics } from '../topics/topics.js';
 import type { ClusterBroker } from './cluster-broker.js';
 
-/** Stands for a broker where there is none. */
+/** Broker index that means "no broker". */
 const NONE = -1;
 
 export interface ClusterMap {
-  /** Names of the brokers, in order. */
+  /** Broker IDs, sorted. */
   readonly brokers: readonly BrokerId[];
   readonly alive: readonly boolean[];
-  /** Leads the cluster metadata. */
+  /** Index of the controller in `brokers`, or -1 if none is known. */
   readonly controller: number;
-  /** Of the newest change of leadership that is in it. */
+  /** Sequence number of the latest leader change that the map includes. */
   readonly sequence: number;
   readonly topics: readonly TopicOnMap[];
 }
 
-/** Of each partition its leader, and who should lead it. */
+/** The leader and the preferred leader of each partition of a topic, as indexes into `ClusterMap.brokers`. */
 export interface TopicOnMap {
   readonly name: string;
   readonly leaders: readonly number[];
   readonly preferred: readonly number[];
 }
 
-/** @throws BellwetherError NO_LEADER while this broker knows of no cluster */
+/**
+ * Returns the cluster map with the topics that the caller may describe.
+ *
+ * @throws BellwetherError NO_LEADER if this broker has no cluster metadata yet.
+ */
 export function clusterMap(broker: ClusterBroker, _: unknown, { access }: Call): ClusterMap {
   const { state } = broker.cluster;
   const brokers = [...state.brokers.keys()].sort();
@@ -40,7 +47,7 @@ export function clusterMap(broker: ClusterBroker, _: unknown, { access }: Call):
     controller: place(controllerOf(broker).controller),
     sequence: state.leadership.lastSequence,
     topics: sortedTopics(broker, access).map(({ topic, partitions }) => {
-      // Both in one pass: what takes time with thousands of partitions is to visit each.
+      // Fill both arrays in one pass, because iteration dominates the cost with thousands of partitions.
       const [leaders, preferred]: [number[], number[]] = [[], []];
       for (const assignment of partitions) {
         leaders.push(place(broker.table.leaderOf(assignment.group)?.leader));

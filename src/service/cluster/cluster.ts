@@ -1,4 +1,4 @@
-/** What a broker knows of the cluster, and how it is itself, from memory. */
+/** Operations that describe the cluster and this broker's health. They are served from memory. */
 
 import { CLUSTER_GROUP } from '../../broker/metadata/cluster-host.js';
 import type { UnreadyCause } from '../../broker/health/readiness.js';
@@ -11,25 +11,25 @@ import { TopicDescriber, type TopicDescription } from '../topics/topic-descripti
 import { defaultPartitions, knownTopic, sortedTopics } from '../topics/topics.js';
 import type { ClusterBroker } from './cluster-broker.js';
 
-/** Topics that one request may name. */
+/** Maximum number of topics in one metadata request. */
 const TOPICS_OF_REQUEST_MAX = 1_000;
 
-/** A broker as clients see it. */
+/** A broker as it is described to clients. */
 export interface KnownBroker {
   readonly id: BrokerId;
-  /** HOST:PORT for clients. */
+  /** Advertised address (HOST:PORT) for gRPC clients. */
   readonly address: string;
   readonly rack: string;
   readonly alive: boolean;
-  /** For how long it has not been heard; 0 for one that is alive, infinite for one that never was. */
+  /** Time since the last contact with the broker. 0 if it is alive, and Infinity if it has never been reached. */
   readonly silentMs: number;
-  /** By which Kafka's clients know it, from 1. */
+  /** Numeric node ID in the Kafka protocol, starting at 1. */
   readonly number: number;
-  /** HOST:PORT for Kafka's clients; empty where it is not known. */
+  /** Advertised address (HOST:PORT) for Kafka clients, or empty if unknown. */
   readonly kafkaAddress: string;
 }
 
-/** Who leads the cluster metadata; empty and 0 while nobody is known to. */
+/** The controller's broker ID and term. They are empty and 0 if no controller is known. */
 export interface Controller {
   readonly controller: BrokerId;
   readonly controllerTerm: number;
@@ -38,9 +38,9 @@ export interface Controller {
 export interface Members {
   readonly clusterId: string;
   readonly brokers: KnownBroker[];
-  /** Leads the cluster metadata; empty while nobody is known to. */
+  /** Broker ID of the controller, or empty if no controller is known. */
   readonly controller: BrokerId;
-  /** Of a topic that this broker creates without being told a number. */
+  /** Number of partitions that this broker gives a new topic if the request does not specify one. */
   readonly defaultPartitions: number;
 }
 
@@ -57,7 +57,11 @@ export function describeMembers(broker: ClusterBroker, _: unknown, { reach }: Ca
   };
 }
 
-/** Brokers, and the topics named, or all. @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NO_LEADER */
+/**
+ * Returns the brokers and the requested topics. An empty list selects all topics that the caller may describe.
+ *
+ * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NO_LEADER
+ */
 export async function metadata(
   broker: ClusterBroker,
   { topics: names }: { readonly topics: readonly string[] },
@@ -74,12 +78,12 @@ export async function metadata(
   return { ...describeMembers(broker, {}, call), topics: described };
 }
 
-/** How much a broker leads and keeps. */
+/** The leader and replica counts of one broker. */
 export interface BrokerLoad {
   readonly broker: BrokerId;
   readonly leaderCount: number;
   readonly replicaCount: number;
-  /** Partitions that it should lead by preference, and does. */
+  /** Number of partitions for which the broker is the preferred leader, whether or not it currently leads them. */
   readonly preferredLeaderCount: number;
   readonly leaderImbalancePercent: number;
 }
@@ -88,7 +92,7 @@ export interface ClusterDescription extends Controller {
   readonly clusterId: string;
   readonly brokers: KnownBroker[];
   readonly loads: BrokerLoad[];
-  /** Partitions that another broker leads than the preferred one. */
+  /** Number of partitions that are not led by their preferred leader. */
   readonly notPreferredCount: number;
   readonly leaderImbalancePercent: number;
   readonly leaderBalanceOn: boolean;
@@ -101,7 +105,8 @@ export function describeCluster(broker: ClusterBroker, _: unknown, { reach }: Ca
   const { cluster, table, balancer } = broker;
   const brokers = knownBrokers(broker, reach);
   const leaders = new Map<BrokerId, number>();
-  // One pass: the SDK asks for this whenever it looks for brokers, and there may be thousands of partitions.
+  // Count everything in one pass, because the SDK calls this on every broker discovery and there may be thousands
+  // of partitions.
   const spread = leaderSpread(cluster.state.byGroup.values(), (group) => {
     const leader = table.leaderIdOf(group);
     if (leader !== undefined) leaders.set(leader, (leaders.get(leader) ?? 0) + 1);
@@ -129,16 +134,18 @@ export function describeCluster(broker: ClusterBroker, _: unknown, { reach }: Ca
 export interface HealthDescription {
   readonly broker: BrokerId;
   readonly serving: boolean;
-  /** Why it is not; empty while it is. */
+  /** Reasons why the broker is not ready. Empty if it is serving. */
   readonly causes: readonly UnreadyCause[];
   readonly version: string;
   readonly featureLevel: number;
   readonly clusterFeatureLevel: number;
-  /** What its operator should see to, though it serves. */
+  /** Problems that need the operator's attention but do not affect readiness. */
   readonly warnings: readonly string[];
-  /** Of the disk; undefined where nobody can tell. */
+  /** Free disk space in bytes, or undefined if it cannot be determined. */
   readonly diskFreeBytes: number | undefined;
-  /** When the first of the certificates ends, in milliseconds since 1970; undefined without TLS. */
+  /**
+   * Earliest expiration time of the TLS certificates, in milliseconds since the Unix epoch. Undefined without TLS.
+   */
   readonly certificatesEndMs: number | undefined;
 }
 
@@ -164,14 +171,17 @@ export function describeHealth({
   };
 }
 
-/** A broker that has never registered is in no list of brokers, so the others name it. */
+/**
+ * Returns a warning for each metadata voter that has never registered. Such a broker does not appear in any broker
+ * list.
+ */
 function neverJoined({ voters = [], state }: ClusterBroker['cluster']): string[] {
   return voters
     .filter((id) => !state.brokers.has(id))
-    .map((id) => `broker ${id} has not joined the cluster yet: start it, or look at its log`);
+    .map((id) => `broker ${id} has not joined the cluster yet: start it or check its log`);
 }
 
-/** All brokers that have told these clients where to reach them, ordered by id. */
+/** Returns the brokers that have an advertised address for the caller's listener, sorted by ID. */
 function knownBrokers(broker: ClusterBroker, reach: Reach): KnownBroker[] {
   const nowMs = broker.clock.monotonicMs();
   return [...broker.cluster.state.brokers.values()]

@@ -1,4 +1,7 @@
-/** Why a partition is led as it is: what speaks for and against each replica, as far as this broker sees it. */
+/**
+ * Explains why a partition has its current leader, and why each other replica is not the leader, from this broker's
+ * view.
+ */
 
 import type { PartitionAssignment } from '../../cluster/cluster-types.js';
 import { hostsOf } from '../../cluster/desired.js';
@@ -9,7 +12,10 @@ import type { BrokerId, GroupId } from '../../raft/types.js';
 import { CLUSTER_GROUP } from '../../broker/metadata/cluster-host.js';
 import type { ClusterBroker } from './cluster-broker.js';
 
-/** Why a replica does not lead, or may not take over now; the words are those of the protocol. */
+/**
+ * A reason why a replica is not the leader or cannot become the leader now. The values match the enum in the
+ * protocol.
+ */
 export type Obstacle =
   | 'NOT_HEARD_FROM'
   | 'LAGGING'
@@ -23,41 +29,46 @@ export interface Standing {
   readonly broker: BrokerId;
   readonly leads: boolean;
   readonly obstacles: readonly Obstacle[];
-  /** Undefined where this broker does not lead. */
+  /**
+   * Number of log entries by which the replica trails the leader. Undefined if this broker is not the leader or the
+   * lag is unknown.
+   */
   readonly lagEntries: number | undefined;
   readonly coolDownMs: number;
 }
 
 export interface Explanation {
-  /** Undefined while nobody is known to lead. */
+  /** The current leader, or undefined if none is known. */
   readonly leader: BrokerId | undefined;
   readonly term: number;
   readonly preferredLeader: BrokerId;
   readonly summary: string;
-  /** In order of preference. */
+  /** The status of each replica, in order of leader preference. */
   readonly replicas: readonly Standing[];
-  /** The newest first. */
+  /** Recent leader changes, newest first. */
   readonly changes: readonly LeadershipChange[];
 }
 
-/** What of a group decides who may lead it. */
+/** The membership of a Raft group, which determines the replicas that can become leader. */
 interface Members {
   readonly group: GroupId;
   readonly voters: readonly BrokerId[];
-  /** Voters and learners, in order of preference. */
+  /** Voters and learners, in order of leader preference. */
   readonly hosts: readonly BrokerId[];
 }
 
-/** What this broker knows of the partition at this moment. */
+/** Explains the current leadership of a partition. */
 export function explainPartition(broker: ClusterBroker, assignment: PartitionAssignment): Explanation {
   const { group, membership } = assignment;
   return explain(broker, { group, voters: membership.voters, hosts: hostsOf(assignment) });
 }
 
 /**
- * The same of the cluster metadata, which is led by the same rules. Its voters are those that this broker knows.
+ * Explains the current leadership of the metadata group, which follows the same rules as a partition. It uses the
+ * membership that this broker knows.
  *
- * @throws BellwetherError NO_LEADER, or NOT_LEADER with a hint, from a broker that has not joined yet
+ * @throws BellwetherError NO_LEADER, or NOT_LEADER with a leader hint, if this broker has not joined the cluster
+ * yet.
  */
 export function explainController(broker: ClusterBroker): Explanation {
   const { voters, learners } = broker.cluster.group.raft.membership;
@@ -98,8 +109,9 @@ function explain(broker: ClusterBroker, { group, voters, hosts }: Members): Expl
 }
 
 /**
- * For how long a replica is left alone: elections prefer the one that lost the leadership last, and the balance
- * hands nothing to a preferred leader that came up or lost something lately. Rounded up.
+ * Returns a replica's remaining cool-down time, rounded up. It is the longer of two cool-downs: the election
+ * cool-down of the most recently deposed leader, and the leader balancing cool-down of a preferred leader that
+ * recently started or lost leadership.
  */
 function coolDownOf(broker: ClusterBroker, group: GroupId, id: BrokerId, isPreferred: boolean): number {
   const deposedMs = broker.group(group)?.raft.coolDownMs(broker.clock.monotonicMs(), id) ?? 0;
@@ -108,8 +120,8 @@ function coolDownOf(broker: ClusterBroker, group: GroupId, id: BrokerId, isPrefe
 }
 
 /**
- * Entries that a replica lacks of what the leader has, where this broker is the leader. Of one that has not answered
- * this leader yet nothing is known: it may have everything.
+ * Returns the number of entries by which a replica trails the leader. Returns undefined if this broker is not the
+ * leader, or if the replica has not responded to this leader yet and its position is unknown.
  */
 function lagOf(broker: ClusterBroker, group: GroupId, id: BrokerId): number | undefined {
   const raft = broker.group(group)?.raft;
@@ -119,7 +131,10 @@ function lagOf(broker: ClusterBroker, group: GroupId, id: BrokerId): number | un
   return match === 0 ? undefined : raft.lastIndex - match;
 }
 
-/** The leader counts what is committed; anybody else goes by what the leader says is in sync. */
+/**
+ * Returns whether a replica is lagging. The leader compares the replica's match index with the commit index. Other
+ * brokers use the ISR that the leader reported.
+ */
 function isLagging(broker: ClusterBroker, group: GroupId, id: BrokerId): boolean {
   const raft = broker.group(group)?.raft;
   if (raft?.role === 'leader') {
@@ -137,36 +152,38 @@ function summaryOf(
 ): string {
   if (leader === undefined) {
     const missing = voters.filter((voter) => !heard.includes(voter));
-    if (heard.length >= quorumSize(voters.length)) return 'Nobody leads: an election runs.';
+    if (heard.length >= quorumSize(voters.length)) return 'There is no leader: an election is in progress.';
     const are = missing.length === 1 ? 'is' : 'are';
-    return `Nobody leads: ${list(missing)} ${are} not heard from, and a quorum of ${list(voters)} is needed.`;
+    return `There is no leader: ${list(missing)} ${are} unreachable, and an election requires a majority of ${list(voters)}.`;
   }
-  const leads = `${leader} leads in term ${String(term)}`;
+  const leads = `${leader} is the leader in term ${String(term)}`;
   if (leader === preferredLeader) return `${leads} and is the preferred leader.`;
   const preferred = replicas.find(({ broker }) => broker === preferredLeader);
-  return `${leads}; ${preferredLeader} is preferred and ${whyNot(preferred)}.`;
+  return `${leads}; the preferred leader ${preferredLeader} ${whyNot(preferred)}.`;
 }
 
-/** The first thing that speaks against a preferred leader, in words. */
+/**
+ * Describes the first reason why the preferred leader is not the leader, as a predicate for the summary sentence.
+ */
 function whyNot(standing: Standing | undefined): string {
   switch (standing?.obstacles[0]) {
     case 'NOT_HEARD_FROM':
-      return 'is not heard from';
+      return 'is unreachable';
     case 'LEARNER':
-      return 'does not vote yet';
+      return 'is still a learner';
     case 'LAGGING':
       return standing.lagEntries === undefined
         ? 'is not in sync'
-        : `lacks ${String(standing.lagEntries)} entries`;
+        : `is ${String(standing.lagEntries)} entries behind`;
     case 'COOLING_DOWN':
-      return `is left alone for another ${String(Math.ceil(standing.coolDownMs / 1_000))} s, as it came up or lost the leadership a short while ago`;
+      return `is in a cool-down for another ${String(Math.ceil(standing.coolDownMs / 1_000))} s because it recently started or lost leadership`;
     case 'BALANCE_PENDING':
-      return 'gets the leadership back soon';
+      return 'will regain leadership shortly';
     case 'BALANCE_OFF':
-      return 'could lead, but leadership is not moved back by itself';
+      return 'is eligible, but leader balancing is disabled';
     case 'NO_QUORUM':
     case undefined:
-      return 'could lead';
+      return 'is eligible';
   }
 }
 

@@ -1,4 +1,4 @@
-/** Who leads a partition, how that came about, and moving it. */
+/** Operations that look up, watch, explain and transfer partition leadership. */
 
 import { CLUSTER_SUBJECT } from '../../broker/metadata/cluster-host.js';
 import { noLeader, unknownPartition } from '../../broker/base/errors.js';
@@ -23,15 +23,15 @@ import type { Call, PartitionRef } from '../call/operation.js';
 import { knownTopic } from '../topics/topics.js';
 import type { ClusterBroker } from './cluster-broker.js';
 
-/** Changes of leadership that one call lists. */
+/** Maximum number of leader changes that one ListFailovers request returns. */
 const FAILOVERS_MAX = 1_000;
-/** Changes of leadership that one call lists. */
+/** Number of leader changes that ListFailovers returns if the request sets no limit. */
 const FAILOVERS_DEFAULT = 100;
-/** Topics that one watch names. */
+/** Maximum number of topics in one leadership watch. */
 const WATCH_TOPICS_MAX = 1_000;
 
 export interface PartitionLeaderRequest extends PartitionRef {
-  /** Have a quorum confirm the leader, which must be this broker. */
+  /** Whether to confirm the leader with a quorum. If true, this broker must be the leader. */
   readonly linearizable: boolean;
 }
 
@@ -39,15 +39,19 @@ export interface PartitionLeader {
   readonly leader: BrokerId;
   readonly followers: readonly BrokerId[];
   readonly term: number;
-  /** HOST:PORT for clients; empty while it is not known. */
+  /** Advertised address (HOST:PORT) of the leader, or empty if unknown. */
   readonly leaderAddress: string;
   readonly inSyncReplicas: readonly BrokerId[];
-  /** Undefined at a broker without a replica. */
+  /** The high watermark of the local replica, or undefined if this broker has no replica. */
   readonly highWatermark: number | undefined;
   readonly leaderSinceMs: number;
 }
 
-/** Waits for an election that runs. @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NO_LEADER, NOT_LEADER */
+/**
+ * Returns the leader of a partition. If an election is in progress, waits up to `leaderWaitMsMax` for its result.
+ *
+ * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NO_LEADER, NOT_LEADER
+ */
 export async function partitionLeader(
   broker: ClusterBroker,
   request: PartitionLeaderRequest,
@@ -75,21 +79,21 @@ export async function partitionLeader(
 }
 
 export interface TransferLeadershipRequest extends PartitionRef {
-  /** Do nothing unless this is the newest term. */
+  /** If set, leadership is transferred only if this is the partition's current term. */
   readonly expectedTerm?: number | undefined;
-  /** The broker that should lead; the best follower where it is left out. */
+  /** The broker that should become the leader. Defaults to the most suitable follower. */
   readonly target?: BrokerId | undefined;
-  /** For how long a live leader may refuse writes; 1 s where it is left out. */
+  /** Maximum time that the current leader may block writes during the transfer. Defaults to 1 s. */
   readonly maxBlockMs?: number | undefined;
 }
 
 export interface PartitionFailoverRequest extends TransferLeadershipRequest {
   readonly failedLeader: BrokerId;
-  /** Check everything, move nothing. */
+  /** Whether to validate the request without changing the leader. */
   readonly dryRun: boolean;
 }
 
-/** Makes "this broker does not lead the partition" true; see broker/failover.ts. */
+/** Ensures that `failedLeader` is no longer the leader of the partition. See broker/leadership/failover.ts. */
 export async function partitionFailover(
   broker: ClusterBroker,
   request: PartitionFailoverRequest,
@@ -102,7 +106,7 @@ export async function partitionFailover(
   return broker.failover.run(broker.assignment(topic, partition), move, timeoutMs);
 }
 
-/** Moves the leadership away from the broker that has it now. */
+/** Transfers the leadership of a partition from its current leader to another replica. */
 export async function transferLeadership(
   broker: ClusterBroker,
   request: TransferLeadershipRequest,
@@ -128,7 +132,11 @@ export interface WatchLeadershipRequest extends WatchRequest {
   readonly sink: WatchSink;
 }
 
-/** Begins to tell of changes; `resume` of the watch sends the first. @throws As `LeadershipWatches.watch`. */
+/**
+ * Starts a watch for leader changes. No change is sent until the caller invokes `resume` on the watch.
+ *
+ * @throws BellwetherError Any error of `LeadershipWatches.watch`.
+ */
 export function watchLeadership(
   broker: ClusterBroker,
   { topics, afterSequence, sink }: WatchLeadershipRequest,
@@ -162,13 +170,13 @@ export function watchLeadership(
 }
 
 export interface ListFailoversRequest {
-  /** Only of this topic, and this partition of it. */
+  /** Restricts the result to one topic and, if `partition` is set, to one partition. */
   readonly topic?: string | undefined;
   readonly partition?: number | undefined;
   readonly limit?: number | undefined;
 }
 
-/** Changes of leadership, the newest first; that a partition got its first leader is none. */
+/** Returns leader changes, newest first. The initial leader of a new partition does not count as a change. */
 export function listFailovers(
   broker: ClusterBroker,
   { topic, partition, limit = FAILOVERS_DEFAULT }: ListFailoversRequest,
@@ -178,7 +186,7 @@ export function listFailovers(
   checkInt('partition', partition, 0, INT32_MAX);
   if (topic !== undefined) checkTopicName(topic);
   if (topic === undefined && partition !== undefined)
-    throw invalid('topic', 'must be set where partition is');
+    throw invalid('topic', 'is required when partition is set');
   const found = broker.cluster.state.leadership
     .newestFirst()
     .filter(
@@ -190,7 +198,7 @@ export function listFailovers(
   return found.filter(({ cause }) => cause !== 'CREATED').slice(0, limit);
 }
 
-/** Why a partition, or the cluster metadata, is led as it is. */
+/** Explains why a partition or the metadata group has its current leader. */
 export function explainLeader(broker: ClusterBroker, request: PartitionRef): Explanation {
   const { topic, partition } = request;
   checkPartitionRef(request);
@@ -200,7 +208,12 @@ export function explainLeader(broker: ClusterBroker, request: PartitionRef): Exp
     : explainPartition(broker, broker.assignment(topic, partition));
 }
 
-/** @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION; the history names the cluster metadata as a topic too */
+/**
+ * Checks that a topic or partition exists. The name under which the leadership history lists the metadata group is
+ * also accepted.
+ *
+ * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION
+ */
 function checkKnown(broker: ClusterBroker, topic: string, partition?: number): void {
   checkTopicName(topic);
   if (topic === CLUSTER_SUBJECT.topic) return;

@@ -1,4 +1,4 @@
-/** Where the replicas of partitions are, how they move, and how far each is. */
+/** Operations for partition reassignment, log sizes and replication progress. */
 
 import { submitCommand } from '../../broker/metadata/submit.js';
 import type { PartitionAssignment } from '../../cluster/cluster-types.js';
@@ -12,7 +12,11 @@ import type { Call, PartitionRef } from '../call/operation.js';
 import { knownTopic } from '../topics/topics.js';
 import type { ClusterBroker } from './cluster-broker.js';
 
-/** Moves the replicas of a partition. @throws BellwetherError REASSIGNMENT_REFUSED, or as submitCommand. */
+/**
+ * Starts reassigning a partition to the given replicas.
+ *
+ * @throws BellwetherError REASSIGNMENT_REFUSED, or any error of `submitCommand`.
+ */
 export async function reassignPartition(
   broker: ClusterBroker,
   { topic, partition, replicas }: Move,
@@ -25,7 +29,11 @@ export async function reassignPartition(
   await submitCommand(broker, { kind: 'reassignPartition', topic, partition, replicas }, timeoutMs);
 }
 
-/** Moves the replicas back. @throws BellwetherError NO_REASSIGNMENT, or as submitCommand. */
+/**
+ * Cancels a reassignment and restores the original replicas.
+ *
+ * @throws BellwetherError NO_REASSIGNMENT, or any error of `submitCommand`.
+ */
 export async function cancelReassignment(
   broker: ClusterBroker,
   { topic, partition }: PartitionRef,
@@ -35,7 +43,10 @@ export async function cancelReassignment(
   await submitCommand(broker, { kind: 'cancelReassignment', topic, partition }, timeoutMs);
 }
 
-/** The partitions whose members are not yet where they belong, as this broker knows; by topic and number. */
+/**
+ * Returns the partitions whose Raft membership does not match their target assignment yet, sorted by topic and
+ * partition.
+ */
 export function listReassignments(broker: ClusterBroker): PartitionAssignment[] {
   const { state } = broker.cluster;
   return [...state.byGroup.values()]
@@ -51,7 +62,11 @@ export interface LogSummary {
   readonly term: number;
 }
 
-/** How much the partitions of a topic hold that this broker leads. @throws BellwetherError as `knownTopic` */
+/**
+ * Returns the log size and offsets of each partition of a topic that this broker leads.
+ *
+ * @throws BellwetherError Any error of `knownTopic`.
+ */
 export function describeLogs(broker: ClusterBroker, { topic }: { readonly topic: string }): LogSummary[] {
   checkTopicName(topic);
   return knownTopic(broker, topic).partitions.flatMap(({ partition, group }) => {
@@ -65,15 +80,16 @@ export function describeLogs(broker: ClusterBroker, { topic }: { readonly topic:
 export interface MemberDescription {
   readonly broker: BrokerId;
   readonly role: 'leader' | 'voter' | 'learner';
-  /** Highest log index that the member certainly has; for the leader the end of its own log. */
+  /** Highest log index that the replica is known to store. For the leader, this is its last log index. */
   readonly matchIndex: number;
-  /** Entries that the member lacks. */
+  /** Number of log entries by which the replica trails the leader. */
   readonly lagEntries: number;
   readonly alive: boolean;
 }
 
 /**
- * How far each member of a partition's group is, as its leader knows: the leader first, learners last.
+ * Returns the replication progress of each replica of a partition that this broker leads. The leader is listed
+ * first and learners last.
  *
  * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER, NO_LEADER.
  */

@@ -56,7 +56,7 @@ export async function commitOffsets(
     checkPartitionRef(each);
   });
   checkInt('generation', generation, 0, INT32_MAX);
-  if (claim && generation === undefined) throw invalid('claim', 'needs a generation to claim');
+  if (claim && generation === undefined) throw invalid('claim', 'requires a generation');
   const commits = offsets.map((each) => ({
     assignment: assignmentOf(broker, each),
     commit: { group, offset: asOffset(each.offset), generation, claim },
@@ -150,7 +150,7 @@ function failureOf(failures: readonly unknown[], count: number): unknown {
   );
   if (fenced[0] instanceof BellwetherError) {
     const { message, metadata } = fenced[0];
-    const text = `${String(fenced.length)} of ${String(count)} offsets were refused: ${message}`;
+    const text = `${String(fenced.length)} of ${String(count)} offset commits were rejected: ${message}`;
     const counted = { ...metadata, refused: String(fenced.length), offsets: String(count) };
     return new BellwetherError('FENCED_GENERATION', text, { metadata: counted });
   }
@@ -160,7 +160,7 @@ function failureOf(failures: readonly unknown[], count: number): unknown {
   const { message, metadata } = first;
   return new BellwetherError(
     'COMMIT_TIMEOUT',
-    `${String(failures.length)} of ${String(count)} offsets were not stored: ${message}`,
+    `${String(failures.length)} of ${String(count)} offset commits failed: ${message}`,
     { metadata },
   );
 }

@@ -210,9 +210,12 @@ function sharesOf(broker: GroupsBroker, members: readonly JoinedMember[]) {
 
 function refused(group: string, refusal: string): BellwetherError {
   if (refusal === 'inconsistentProtocol') {
-    return invalid('group', `members of ${group} are clients of Kafka's protocol: the two kinds cannot mix`);
+    return invalid(
+      'group',
+      `group ${group} has members that use the Kafka protocol; Kafka and gRPC consumers cannot share a group`,
+    );
   }
-  return new BellwetherError('NO_LEADER', `group ${group} cannot be joined now: ${refusal}`, {
+  return new BellwetherError('NO_LEADER', `group ${group} cannot be joined at this time: ${refusal}`, {
     metadata: { group },
   });
 }

@@ -1,8 +1,8 @@
 /**
- * Sends the committed records of a partition from a place on, and new ones as they come.
+ * Streams the committed records of a partition from a start position, and then new records as they are committed.
  *
- * A stream is a position in the log, which is its buffer. It reads only what its client has room for, waits at
- * the high watermark without a timer, and ends as soon as another broker leads.
+ * A stream holds only an offset and uses the log as its buffer. It reads only when the client can accept more data,
+ * waits at the high watermark without polling, and ends as soon as another broker becomes the leader.
  */
 
 import type { BellwetherError } from '../../errors/bellwether-error.js';
@@ -18,38 +18,49 @@ import type { Fetched, PartitionHost } from '../../broker/partition/partition-ho
 import type { RecordsBroker } from './records-broker.js';
 
 export interface ConsumeRequest extends PartitionRef {
-  /** An offset from 0, the log start, the high watermark, or the first record of a time. */
+  /**
+   * Start position: an offset, the log start offset ('earliest'), the high watermark ('latest'), or the first
+   * record at or after a timestamp.
+   */
   readonly start: number | 'earliest' | 'latest' | { readonly timestampMs: number };
-  /** Nothing from here on is sent; undefined to go on for ever. */
+  /** Exclusive end offset, or undefined to consume indefinitely. */
   readonly endOffset: number | undefined;
-  /** End at the high watermark that there is at the beginning. */
+  /** Whether to stop at the high watermark as of the start of the stream. */
   readonly untilEnd: boolean;
-  /** Of one message; 1 MiB where it is left out. */
+  /** Maximum bytes per response message. Defaults to 1 MiB. */
   readonly bytesMax?: number | undefined;
   readonly allowFollower: boolean;
   readonly sink: ConsumeSink;
 }
 
-/** Where a stream sends what it has. */
+/** The destination of a consume stream's responses. */
 export interface ConsumeSink {
-  /** The client is gone: nothing is to be sent any more. */
+  /** Whether the client has disconnected. */
   readonly isClosed: boolean;
-  /** True while nothing more should be sent; `resume` must follow. */
+  /**
+   * Whether the sink is applying backpressure. The sink must call the `onChange` callback when it can accept data
+   * again.
+   */
   readonly isFull: boolean;
-  /** Sends what was read at `offset`, up to `endOffset`; none, with the identity of the topic, says where the stream begins. Returns what comes next. */
+  /**
+   * Sends the batches read at `offset`, up to `endOffset`, and returns the next offset to read. The first call has
+   * no batches; it reports the start offset and the topic ID.
+   */
   send(fetched: Fetched, offset: number, endOffset: number, topicId?: string): number;
-  /** Sets the function that is called when the sink has room, or was closed. */
+  /** Sets the callback that is invoked when the sink can accept more data or has closed. */
   onChange(resume: () => void): void;
 }
 
-/** Where the leadership of the partition stands, seen from a reader that wants the leader. */
+/**
+ * Location of the partition's leader: this broker ('here'), another broker ('elsewhere') or unknown ('nowhere').
+ */
 type Standing = 'here' | 'elsewhere' | 'nowhere';
 
 /**
- * Resolves when the stream has come to its end, or its client is gone.
+ * Runs a consume stream. Resolves when the stream reaches its end offset or the client disconnects.
  *
  * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER, NO_LEADER, OFFSET_OUT_OF_RANGE, SHUTTING_DOWN,
- * TOO_MANY_STREAMS; where the start or the end depends on what is committed, as `listOffset`.
+ * TOO_MANY_STREAMS. If the start or end position depends on the high watermark, also any error of `listOffset`.
  */
 export async function consume(
   broker: RecordsBroker,
@@ -87,7 +98,7 @@ class Reader implements ClientStream {
   readonly #access: Access;
   #over: BellwetherError | undefined;
   #standing: Standing;
-  /** Something happened since the last wait began. */
+  /** Whether `wake` has been called since the last wait ended. */
   #isWoken = false;
   #wake: (() => void) | undefined;
 
@@ -120,7 +131,7 @@ class Reader implements ClientStream {
     this.#wake?.();
   }
 
-  /** Is woken from now on when the leadership moves. */
+  /** Wakes the reader whenever the leader's location changes. Returns a function that stops watching. */
   watch(): () => void {
     return this.#broker.table.watch(this.#assignment.group, () => {
       const standing = this.#look();
@@ -136,7 +147,7 @@ class Reader implements ClientStream {
     let offset = await this.#start();
     const { highWatermark, logStartOffset } = replica.log;
     const end = untilEnd ? Math.min(endOffset, highWatermark) : endOffset;
-    // Says whether the offset is good, and reads nothing.
+    // Validate the start offset before sending the first response.
     replica.checkOffset(offset);
     const topicId = this.#broker.cluster.state.topicId(this.#request.topic);
     sink.send({ batches: [], highWatermark, logStartOffset }, offset, end, topicId);
@@ -170,7 +181,10 @@ class Reader implements ClientStream {
     }
   }
 
-  /** Where the client wants to begin. What is committed is asked of a leader that a quorum confirms. */
+  /**
+   * Resolves the start position to an offset. If the start or end depends on the high watermark, first confirms
+   * leadership with a quorum, unless follower reads are allowed.
+   */
   async #start(): Promise<number> {
     const { start, untilEnd, allowFollower } = this.#request;
     const needsNewest = untilEnd || start === 'latest' || typeof start === 'object';
@@ -185,12 +199,17 @@ class Reader implements ClientStream {
     return found?.offset ?? replica.log.highWatermark;
   }
 
-  /** The replica to read from. @throws BellwetherError NOT_LEADER, NO_LEADER, UNKNOWN_TOPIC_OR_PARTITION */
+  /**
+   * Returns the local replica to read from.
+   *
+   * @throws BellwetherError NOT_LEADER, NO_LEADER, UNKNOWN_TOPIC_OR_PARTITION
+   */
   #replica(): PartitionHost {
     const { topic, partition, allowFollower } = this.#request;
     const { group } = this.#assignment;
     const replica = this.#broker.replica(group);
-    // A topic that was made anew under the same name is another one.
+    // The replica is looked up by Raft group ID, so the stream does not continue on a topic that was recreated with
+    // the same name.
     if (replica === undefined || (!allowFollower && this.#look() === 'elsewhere')) {
       throw this.#broker.elsewhere(group, { topic, partition });
     }
@@ -204,16 +223,19 @@ class Reader implements ClientStream {
     return leader.leader === this.#broker.id ? 'here' : 'elsewhere';
   }
 
-  /** An even share of what all streams may hold, and no more than the client wants. */
+  /**
+   * Returns the size limit for the next read: an equal share of the consume memory budget, capped by the request's
+   * limit and the caller's quota.
+   */
   #bytesMax(): number {
     const share = Math.floor(LIMITS.consumeBytesMax / this.#streams.consume.count);
     return Math.min(this.#request.bytesMax ?? LIMITS.fetchBytesDefault, share, this.#access.pace.bytesMax);
   }
 
-  /** Waits until there may be something to read at `offset`, or anything else happens. */
+  /** Waits until a record may be available at `offset`, or until the reader is woken for another reason. */
   async #more(replica: PartitionHost, offset: number): Promise<void> {
     if (offset < replica.log.highWatermark) {
-      // The log changed under the read. It is tried again, but not before everything else had its turn.
+      // The log changed during the read. Yield to the event loop and then retry.
       await new Promise<void>((resolve) => {
         this.#broker.clock.defer(resolve);
       });
@@ -229,7 +251,10 @@ class Reader implements ClientStream {
     }
   }
 
-  /** Waits until something has happened. Where no leader is known the client had better ask elsewhere. */
+  /**
+   * Waits until the reader is woken. If no leader is known for `leaderWaitMsMax`, ends the stream so that the
+   * client tries another broker.
+   */
   async #woken(): Promise<void> {
     const { clock } = this.#broker;
     const { topic, partition, allowFollower } = this.#request;

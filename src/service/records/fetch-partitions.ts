@@ -1,4 +1,7 @@
-/** Reads many partitions at once, as Kafka's Fetch does: one wait, and one bound, for all of them together. */
+/**
+ * Implements the Kafka Fetch request, which reads many partitions with one shared wait time and one total size
+ * limit.
+ */
 
 import type { Fetched, PartitionHost } from '../../broker/partition/partition-host.js';
 import { asDefect } from '../../broker/base/errors.js';
@@ -13,38 +16,44 @@ import { bytesOf, paced } from '../call/pace.js';
 import { nameOf } from '../topics/topic-lookup.js';
 import type { RecordsBroker } from './records-broker.js';
 
-/** How long a fetch of Kafka's protocol waits for room before it is answered without records. */
+/** Maximum time that a Kafka fetch waits for memory budget before it returns an empty response. */
 const FETCH_ROOM_WAIT_MS = 5_000;
 
-/** The topic may be named by its identity alone; its name is empty then. */
+/** A partition to fetch. If the topic is identified only by its ID, `topic` is empty. */
 export interface FetchedPartition extends PartitionRef {
   readonly offset: number;
-  /** Of this partition; a first batch may be larger. */
+  /** Maximum bytes to return for this partition (`max.partition.fetch.bytes`). The first batch may exceed it. */
   readonly bytesMax: number;
-  /** Term in which the reader takes this broker for the leader; undefined where it does not say. */
+  /** The client's current leader epoch, or undefined if the client did not send one. */
   readonly term?: number | undefined;
 }
 
 export interface FetchPartitionsRequest {
   readonly partitions: readonly FetchedPartition[];
-  /** What must be there before the answer, unless `waitMs` are over. */
+  /** Minimum bytes to collect before responding (`fetch.min.bytes`). The wait is limited by `waitMs`. */
   readonly bytesMin: number;
-  /** Of all together; the first batch of the first partition with records comes whatever its size. */
+  /**
+   * Maximum bytes to return for all partitions (`fetch.max.bytes`). The first batch of the first non-empty
+   * partition is returned even if it is larger.
+   */
   readonly bytesMax: number;
   readonly waitMs: number;
 }
 
-/** In the order of the request. */
+/** The records or the error for one partition. Outcomes are returned in request order. */
 export type FetchOutcome = Fetched | BellwetherError;
 
-/** The leaders among them answer; each other partition has its error, which ends the wait. */
+/**
+ * Fetches from the requested partitions that this broker leads, and returns an error for each other partition. Any
+ * partition error ends the wait immediately.
+ */
 export async function fetchPartitions(
   broker: RecordsBroker,
   { partitions: wanted, bytesMin, bytesMax, waitMs }: FetchPartitionsRequest,
   call: Call,
 ): Promise<{
   readonly outcomes: FetchOutcome[];
-  /** How long the reader should pause, by its quota. */
+  /** Time that the client should wait before its next fetch because of its quota. */
   readonly throttleMs: number;
 }> {
   const { signal, access } = call;
@@ -68,7 +77,7 @@ export async function fetchPartitions(
   const outcomes: FetchOutcome[] = [];
   let readBytes = 0;
   for (const partition of partitions) {
-    // A reader that is beyond its quota, or found no room, is told where the partitions stand, and gets no records.
+    // A client that is over its quota or obtained no memory budget receives the partition offsets but no records.
     const leftBytes = lease === undefined ? 0 : atOnce - readBytes;
     const isFirst = lease !== undefined && readBytes === 0;
     const outcome = await read(replicaAt, partition, leftBytes, isFirst, timeoutMs);
@@ -83,10 +92,14 @@ export async function fetchPartitions(
   return { outcomes, throttleMs: Math.ceil(access.pace.delayMs('read')) };
 }
 
-/** @throws BellwetherError where this broker has none to read */
+/**
+ * Returns the local replica to fetch from.
+ *
+ * @throws BellwetherError if this broker cannot serve the partition to the caller.
+ */
 type ReplicaAt = (partition: FetchedPartition) => PartitionHost;
 
-/** The replica to read, where this broker leads it in the term that the reader knows. */
+/** Authorizes the read and returns the local leader replica, after checking the client's leader epoch. */
 function replicaOf(broker: RecordsBroker, partition: FetchedPartition, access: Access): PartitionHost {
   nameOf(broker, partition, access);
   checkPartitionRef(partition);
@@ -94,12 +107,14 @@ function replicaOf(broker: RecordsBroker, partition: FetchedPartition, access: A
   const replica = leaderReplica(broker, partition);
   const { term } = replica.group.raft;
   if (partition.term === undefined || partition.term === term) return replica;
-  const message = `the reader takes this broker for the leader of term ${String(partition.term)}, and it is term ${String(term)}`;
+  const message = `the leader epoch ${String(partition.term)} in the fetch request does not match the current leader epoch ${String(term)}`;
   const metadata = { expected_term: String(partition.term), term: String(term) };
   throw new BellwetherError('FENCED_TERM', message, { metadata });
 }
 
-/** True when nothing is gained by a wait: there are bytes enough, or an error that the reader should hear of. */
+/**
+ * Returns whether the fetch can complete now, because `bytesMin` bytes are available or a partition has an error.
+ */
 function isEnough(replicaAt: ReplicaAt, partitions: readonly FetchedPartition[], bytesMin: number): boolean {
   let bytes = 0;
   for (const partition of partitions) {
@@ -114,7 +129,10 @@ function isEnough(replicaAt: ReplicaAt, partitions: readonly FetchedPartition[],
   return bytes >= bytesMin;
 }
 
-/** What the partitions have for the reader at most; a first batch may be larger than it allows. */
+/**
+ * Returns an upper bound on the bytes that the fetch can read, allowing for a first batch that exceeds its
+ * partition's limit.
+ */
 function bytesToRead(replicaAt: ReplicaAt, partitions: readonly FetchedPartition[]): number {
   let bytes = 0;
   for (const partition of partitions) {
@@ -122,13 +140,13 @@ function bytesToRead(replicaAt: ReplicaAt, partitions: readonly FetchedPartition
       const there = replicaAt(partition).log.bytesFrom(asOffset(partition.offset));
       bytes += Math.min(there, Math.max(partition.bytesMax, BATCH_BYTES_MAX));
     } catch {
-      // `read` tells the reader why there is nothing.
+      // Ignore the error here, because `read` reports it to the client.
     }
   }
   return bytes;
 }
 
-/** Resolves when any of the partitions has more committed records, or may have another leader; at the latest after `waitMs`. */
+/** Resolves when any of the partitions commits new records or may have changed its leader, or after `waitMs`. */
 function somethingNew(
   broker: RecordsBroker,
   partitions: readonly FetchedPartition[],
@@ -175,8 +193,9 @@ async function read(
 }
 
 /**
- * An offset out of range has a reader begin anew elsewhere. So a leader that was deposed, and does not know it, must not say so of
- * what its successor has.
+ * Checks that an offset is in range, and confirms leadership with a quorum before reporting that it is not.
+ * OFFSET_OUT_OF_RANGE makes a consumer reset its position, so a stale leader must not return it for an offset that
+ * exists on the new leader.
  */
 async function checkOffset(replica: PartitionHost, offset: number, timeoutMs: number): Promise<void> {
   try {
@@ -187,7 +206,7 @@ async function checkOffset(replica: PartitionHost, offset: number, timeoutMs: nu
   }
 }
 
-/** The first batches, as far as they fit. */
+/** Returns the longest prefix of `batches` that fits in `bytesMax`. */
 function within(batches: readonly Uint8Array[], bytesMax: number): readonly Uint8Array[] {
   let bytes = 0;
   const count = batches.findIndex((batch) => (bytes += batch.length) > bytesMax);

@@ -1,6 +1,6 @@
 /**
- * The writes of one produce stream: a lane for each partition, in which they are appended, and answered, in
- * the order in which they came. Lanes do not wait for each other.
+ * Orders the requests of one produce stream. Each partition has a queue, called a lane, whose requests are appended
+ * and acknowledged in arrival order. Lanes do not block each other.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -11,12 +11,18 @@ import { asDefect } from '../../broker/base/errors.js';
 import type { ClientState } from '../admission/client-state.js';
 import type { RecordsBroker } from './records-broker.js';
 
-/** Most unanswered bytes and requests of one produce stream; at either limit it is not read on. */
+/**
+ * Maximum bytes of in-flight requests on one produce stream. At the limit, the broker pauses reading from the
+ * stream.
+ */
 const PRODUCE_STREAM_BYTES_MAX = 4_194_304;
-/** Most unanswered bytes and requests of one produce stream; at either limit it is not read on. */
+/**
+ * Maximum number of in-flight requests on one produce stream. At the limit, the broker pauses reading from the
+ * stream.
+ */
 export const PRODUCE_STREAM_REQUESTS_MAX = 1_000;
 
-/** One write of a stream; `id` is the client's own. */
+/** One produce request on a stream. `id` is the correlation ID that the client chose. */
 export interface LaneRequest {
   readonly id: number;
   readonly request: ProduceRequest;
@@ -33,11 +39,11 @@ interface Write extends LaneRequest {
 
 interface Lane {
   readonly key: string;
-  /** Without an answer, oldest first. */
+  /** Writes that are awaiting a response, oldest first. */
   readonly unanswered: Write[];
-  /** Of these, those that were not given to the log yet. */
+  /** The in-flight writes that have not been submitted to the log yet. */
   readonly waiting: Write[];
-  /** The first of the lane is on its way to the log: those behind it would overtake it. */
+  /** Whether a write is being appended. Later writes must wait so that they are not reordered. */
   isBusy: boolean;
   isAdvancing: boolean;
 }
@@ -50,7 +56,7 @@ export class ProduceLanes {
   #requests = 0;
   #bytes = 0;
 
-  /** `answer` is called once for each write. */
+  /** @param respond Called exactly once for each write, with its result or error. */
   constructor(
     broker: RecordsBroker,
     clientState: ClientState,
@@ -61,17 +67,20 @@ export class ProduceLanes {
     this.#answer = answer;
   }
 
-  /** Writes without an answer. */
+  /** Number of writes that are awaiting a response. */
   get unanswered(): number {
     return this.#requests;
   }
 
-  /** True while no more should be taken. */
+  /** Whether the stream has reached its limit of in-flight bytes or requests. */
   get isFull(): boolean {
     return this.#bytes >= PRODUCE_STREAM_BYTES_MAX || this.#requests >= PRODUCE_STREAM_REQUESTS_MAX;
   }
 
-  /** Takes a write on; or, with `refusal`, the answer that it gets when its turn comes. */
+  /**
+   * Queues a write. If `rejection` is given, the write is not appended, and that error is sent as its response in
+   * request order.
+   */
   take(taken: LaneRequest, refusal?: BellwetherError): void {
     const { topic, partition, batch } = taken.request;
     const lane = this.#lane(`${topic}/${String(partition)}`);
@@ -97,7 +106,7 @@ export class ProduceLanes {
     return lane;
   }
 
-  /** Gives writes to the log until one of them must wait. */
+  /** Submits a lane's queued writes to the log until one of them has to wait. */
   #advance(lane: Lane): void {
     if (lane.isAdvancing) return;
     lane.isAdvancing = true;
@@ -120,7 +129,10 @@ export class ProduceLanes {
     lane.isAdvancing = false;
   }
 
-  /** Never rejects. `appended` is called as soon as the next write of the lane may follow. */
+  /**
+   * Appends one write, retrying while the partition has too many uncommitted bytes. Calls `appended` as soon as the
+   * lane's next write may start. Never rejects; errors are returned.
+   */
   async #write({ request, deadlineMs, times }: Write, appended: () => void): Promise<ProduceOutcome> {
     const { clock } = this.#broker;
     for (;;) {
@@ -136,7 +148,7 @@ export class ProduceLanes {
     }
   }
 
-  /** Waits until the partition has committed something; false when it does not in time. */
+  /** Waits until the partition commits more entries. Returns false if the deadline passes first. */
   async #room({ topic, partition }: ProduceRequest, deadlineMs: number): Promise<boolean> {
     const { clock, cluster } = this.#broker;
     const assignment = cluster.state.partition(topic, partition);
@@ -145,7 +157,7 @@ export class ProduceLanes {
     return log !== undefined && leftMs > 0 && (await log.advanced(leftMs));
   }
 
-  /** Answers what has no unanswered write before it. */
+  /** Records a write's outcome, and sends the responses of all completed writes at the head of the lane. */
   #settle(lane: Lane, write: Write, outcome: ProduceOutcome): void {
     write.outcome = outcome;
     for (;;) {

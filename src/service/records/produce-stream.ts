@@ -1,4 +1,7 @@
-/** The writes of one client on one stream: read as fast as they are answered, and all answered that were read. */
+/**
+ * Serves one client's produce stream. It applies backpressure when too many requests are in flight, and responds to
+ * every request that it has read.
+ */
 
 import type { ClientStream } from '../admission/client-streams.js';
 import { asDefect } from '../../broker/base/errors.js';
@@ -9,21 +12,25 @@ import { type LaneRequest, ProduceLanes, type ProduceOutcome } from './produce-l
 import type { ClientState } from '../admission/client-state.js';
 import type { RecordsBroker } from './records-broker.js';
 
-/** How long a stopping broker listens for more requests of a produce stream before it ends it. */
+/** During shutdown, the time that a produce stream must be idle before the broker closes it. */
 const STREAM_QUIET_MS = 50;
 
-/** The client's end of the stream. */
+/** The transport's interface to the client of a produce stream. */
 export interface ProducingClient {
-  /** True while the client takes no more answers. */
+  /** Whether the response buffer is full because the client is not reading. */
   readonly isFull: boolean;
   answer(id: number, outcome: ProduceOutcome): void;
-  /** Nothing more is to be given to `take`, until `resume`. */
+  /** Stops passing requests to `enqueue` until `resume` is called. */
   pause(): void;
   resume(): void;
   close(error?: BellwetherError): void;
 }
 
-/** @throws BellwetherError TOO_MANY_STREAMS, SHUTTING_DOWN */
+/**
+ * Opens a produce stream for a client.
+ *
+ * @throws BellwetherError TOO_MANY_STREAMS, SHUTTING_DOWN
+ */
 export function openProduceStream(
   broker: RecordsBroker,
   client: ProducingClient,
@@ -44,16 +51,16 @@ class ProduceStream implements ClientStream {
   readonly #client: ProducingClient;
   readonly #access: Access;
   readonly #lanes: ProduceLanes;
-  /** Counts the stream out of those of the broker. */
+  /** Removes the stream from the broker's open streams. */
   #leave: () => void = () => undefined;
   #isPaused = false;
   #isSlowed = false;
   #isHalfClosed = false;
-  /** The broker stops, and this is what the client is told in the end. */
+  /** The error to close the stream with. Set when the broker starts shutting down. */
   #stopping: BellwetherError | undefined;
-  /** No write came since the stopping broker looked last. */
+  /** Whether no request has arrived since the last idle check during shutdown. */
   #isQuiet = false;
-  /** The client may write nothing any more: why. */
+  /** The authorization error, set when the client loses its permission to write. */
   #refused: BellwetherError | undefined;
 
   constructor(broker: RecordsBroker, clientState: ClientState, client: ProducingClient, access: Access) {
@@ -71,7 +78,10 @@ class ProduceStream implements ClientStream {
     this.#leave = leave;
   }
 
-  /** Takes a write on; or, with `refusal`, the answer that it gets when its turn comes. */
+  /**
+   * Queues a write. If `rejection` is given, the write is not appended, and that error is sent as its response in
+   * request order.
+   */
   take(write: LaneRequest, refusal?: BellwetherError): void {
     this.#isQuiet = false;
     this.#lanes.take(write, refusal ?? this.#refusalOf(write));
@@ -80,12 +90,12 @@ class ProduceStream implements ClientStream {
     this.pace();
   }
 
-  /** How long the client should pause, by its quota. */
+  /** Time that the client should wait before its next request because of its quota. */
   get throttleMs(): number {
     return Math.ceil(this.#access.pace.delayMs('write'));
   }
 
-  /** Reads nothing while the client is beyond its quota. */
+  /** Pauses reading from the stream while the client is over its quota. */
   #slowDown(): void {
     const delayMs = this.#isSlowed ? 0 : this.#access.pace.delayMs('write');
     if (delayMs === 0) return;
@@ -97,7 +107,10 @@ class ProduceStream implements ClientStream {
     });
   }
 
-  /** Reads on only while few writes wait for their answers, and few answers for the client. */
+  /**
+   * Pauses or resumes reading from the stream. Reading is paused while too many writes are in flight, the response
+   * buffer is full, or the client is throttled or no longer authorized.
+   */
   pace(): void {
     const isHeldUp = this.#isSlowed || this.#refused !== undefined;
     const isFull = this.#lanes.isFull || this.#client.isFull || isHeldUp;
@@ -107,20 +120,20 @@ class ProduceStream implements ClientStream {
     else this.#client.resume();
   }
 
-  /** The client sends nothing more, and waits for what it has sent. */
+  /** Called when the client has finished sending. Closes the stream after all responses have been sent. */
   halfClosed(): void {
     this.#isHalfClosed = true;
     this.#endWhenAnswered();
   }
 
-  /** Nothing more is read; what was taken is answered. */
+  /** Stops reading requests, and closes the stream with `error` after responding to the accepted ones. */
   refuse(error: BellwetherError): void {
     this.#refused = error;
     this.pace();
     this.#endWhenAnswered();
   }
 
-  /** The client is gone. */
+  /** Called when the client has disconnected. */
   lost(): void {
     this.#leave();
   }
@@ -134,7 +147,11 @@ class ProduceStream implements ClientStream {
     this.#client.close(error);
   }
 
-  /** What the client may not write is refused, and a stopping broker sends away whoever it could still serve; the others hear who leads. */
+  /**
+   * Returns the error for a write that must be rejected: the client lacks the write permission, or the broker is
+   * shutting down and still leads the partition. Writes to other partitions proceed, so that their errors identify
+   * the leader.
+   */
   #refusalOf({ request: { topic, partition } }: LaneRequest): BellwetherError | undefined {
     try {
       this.#access.check('write', topic);
@@ -153,7 +170,10 @@ class ProduceStream implements ClientStream {
     this.#client.close(this.#refused);
   }
 
-  /** What the client has sent before it hears of the end is answered, so that it knows what became of it. */
+  /**
+   * Closes the stream once it is idle and has no writes in flight. Requests that the client sent before it learns
+   * of the shutdown still get a response, so their outcome is known.
+   */
   #endWhenQuiet(error: BellwetherError): void {
     this.#isQuiet = true;
     this.#broker.clock.schedule(STREAM_QUIET_MS, () => {

@@ -1,4 +1,4 @@
-/** Writes records to a partition, reads them back, deletes them, and tells where it begins and ends. */
+/** Operations that produce, fetch and delete the records of a partition, and list its offsets. */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import {
@@ -32,26 +32,30 @@ import { BATCH_BYTES_MAX, BATCH_RECORDS_MAX } from '../../base/limits.js';
 import type { ClientState } from '../admission/client-state.js';
 import type { RecordsBroker } from './records-broker.js';
 
-/** Longest long poll. */
+/** Maximum wait time of a long-polling fetch. */
 export const FETCH_WAIT_MS_MAX = 30_000;
 
-/** Snappy and LZ4: the first release refuses a log with them. */
+/**
+ * Compression codecs that require feature level 2: snappy and LZ4. The first release cannot load a log that
+ * contains them.
+ */
 const LATER_CODECS: ReadonlySet<number> = new Set([2, 3]);
 
 export interface ProduceRequest extends PartitionRef {
   readonly acks: Acks;
-  /** One Kafka v2 record batch; the leader stamps offset and term into these bytes. */
+  /** One Kafka v2 record batch. The leader writes the base offset and leader epoch into this buffer. */
   readonly batch: Uint8Array;
 }
 
 /**
- * Appends one record batch to a partition that this broker leads; a batch of an idempotent producer once,
- * however often it comes.
+ * Appends one record batch to a partition that this broker leads. A retried batch from an idempotent producer is
+ * appended only once.
  *
  * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER, NO_LEADER, NOT_ENOUGH_REPLICAS,
- * UNCOMMITTED_BYTES_EXCEEDED, DISK_FULL, BROKER_WRITE_BUFFER_FULL, UNANSWERED_BYTES_EXCEEDED, OUT_OF_ORDER_SEQUENCE,
- * FENCED_PRODUCER (and as `confirmed` of reads.ts before these two), CORRUPT_RECORD_BATCH,
+ * UNCOMMITTED_BYTES_EXCEEDED, DISK_FULL, BROKER_WRITE_BUFFER_FULL, UNANSWERED_BYTES_EXCEEDED, CORRUPT_RECORD_BATCH,
  * UNSUPPORTED_RECORD_BATCH, RECORD_BATCH_TOO_LARGE, REQUEST_TIMEOUT, COMMIT_TIMEOUT, LEADERSHIP_LOST.
+ * @throws BellwetherError OUT_OF_ORDER_SEQUENCE, FENCED_PRODUCER. Leadership is confirmed before these two are
+ * returned, which can fail with any error of `confirmed` in reads.ts.
  */
 export async function produce(broker: RecordsBroker, request: ProduceRequest, call: Call): Promise<Produced> {
   const pause = paced(broker, 'write', call);
@@ -63,7 +67,10 @@ export async function produce(broker: RecordsBroker, request: ProduceRequest, ca
   return produced;
 }
 
-/** To be called as the client is answered. */
+/**
+ * Records the metrics of an acknowledged write, and logs the write if it was slow. Call it when the response is
+ * sent.
+ */
 export function noteAcknowledged(
   { metrics, clock, log }: RecordsBroker,
   { topic, partition, acks, batch }: ProduceRequest,
@@ -73,12 +80,12 @@ export function noteAcknowledged(
   if (isDuplicate) return;
   metrics.topics.wrote(topic, recordCount, batch.length);
   const slow = metrics.writes.acknowledged(acks, times, clock.monotonicMs());
-  if (slow !== undefined) log('a slow write', { topic, partition, ...slow }, 'info');
+  if (slow !== undefined) log('slow write', { topic, partition, ...slow }, 'info');
 }
 
 /**
- * As `produce`. `appended` is called, perhaps before this returns, once the batch has its place in the log: what is
- * produced after that comes behind it.
+ * Appends a batch like `produce`, without throttling or acknowledgement metrics. Calls `appended`, possibly
+ * synchronously, once the batch's position in the log is fixed. Any batch produced after that is ordered after it.
  */
 export async function appendBatch(
   broker: RecordsBroker,
@@ -96,7 +103,10 @@ export async function appendBatch(
   }
 }
 
-/** Tells the partition of a batch that an idempotent producer will send again, and before those under way behind it. */
+/**
+ * Records a rejected batch from an idempotent producer in the partition's producer state, so that later in-flight
+ * batches are not accepted before its retry.
+ */
 function noteRefusal(
   broker: RecordsBroker,
   { topic, partition, batch }: ProduceRequest,
@@ -131,7 +141,11 @@ async function write(
   if (!verdict.ok) throw refusedBatch(verdict);
   const { header } = verdict;
   if (LATER_CODECS.has(header.compression)) {
-    checkFeatureLevel(broker.cluster.state.featureLevel, 2, 'to take records compressed with snappy or LZ4');
+    checkFeatureLevel(
+      broker.cluster.state.featureLevel,
+      2,
+      'to produce records compressed with snappy or LZ4',
+    );
   }
   return streams.whileHeld(request.batch.length, async () => {
     const held = heldWrites.hold(assignment.group, request.batch.length, timeoutMs);
@@ -152,7 +166,8 @@ async function write(
     const appendedMs =
       hasAppendTimes(config) || hasLogAppendTime(header) ? Math.floor(broker.clock.wallMs()) : undefined;
     if (appendedMs !== undefined) stampAppendTime(request.batch, appendedMs);
-    // As in Kafka, retention and the search by time go by the header: so what it says of the youngest record is made true.
+    // As in Kafka, retention and timestamp lookups use the batch header, so correct its maximum timestamp to match
+    // the records.
     else if (maxTimestampMs !== header.maxTimestampMs) stampMaxTimestamp(request.batch, maxTimestampMs);
     const { acks } = request;
     const leftMs = deadlineMs - broker.clock.monotonicMs();
@@ -163,7 +178,11 @@ async function write(
   });
 }
 
-/** Names a producer that may send its batches again. @throws BellwetherError NO_LEADER, COMMIT_TIMEOUT. */
+/**
+ * Allocates a producer ID and epoch for an idempotent producer.
+ *
+ * @throws BellwetherError NO_LEADER, COMMIT_TIMEOUT.
+ */
 export function initProducer(
   _broker: RecordsBroker,
   _request: unknown,
@@ -173,8 +192,8 @@ export function initProducer(
 }
 
 /**
- * A produce with acks all is refused before it is appended while fewer replicas are in sync than the topic
- * asks for, as in Kafka. Of a partition with fewer replicas it asks for all of them.
+ * Rejects a write with acks=all before it is appended if the ISR is smaller than `min_insync_replicas`, as Kafka
+ * does. If the partition has fewer voters than that setting, all of them must be in sync.
  */
 function checkInSync(broker: RecordsBroker, { assignment, group }: PartitionHost, asked: number): void {
   if (asked <= 1) return;
@@ -185,21 +204,21 @@ function checkInSync(broker: RecordsBroker, { assignment, group }: PartitionHost
 
 export interface FetchRequest extends PartitionRef {
   readonly offset: number;
-  /** 1 MiB where it is left out; the first batch comes however large it is. */
+  /** Maximum bytes to return. Defaults to 1 MiB. The first batch is returned even if it is larger. */
   readonly bytesMax?: number | undefined;
-  /** How long to wait for a record where there is none yet. */
+  /** Maximum time to wait if no record is available at `offset`. */
   readonly waitMs: number;
   readonly allowFollower: boolean;
 }
 
-/** What was read, and of which topic. */
+/** A fetch result and the ID of the topic that it was read from. */
 export interface FetchedFromTopic extends Fetched {
   readonly topicId: string;
 }
 
 /**
- * Reads committed record batches. A replica that does not lead serves what it knows to be committed when
- * the caller allows it, or when no leader is known: committed records never change.
+ * Reads committed record batches. A follower serves the records that it knows to be committed if the caller allows
+ * follower reads or no leader is known. This is safe because committed records never change.
  *
  * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER, NO_LEADER, OFFSET_OUT_OF_RANGE, REQUEST_TIMEOUT.
  */
@@ -235,7 +254,7 @@ export async function fetch(
     throw error;
   });
   const bytes = bytesOf(fetched);
-  // The listener may unpack what is compressed.
+  // The listener may decompress batches, so reserve the maximum response size if any batch is compressed.
   const mayGrow = fetched.batches.some((batch) => readBatchHeader(batch).compression !== 0);
   lease.holds(mayGrow ? LIMITS.fetchBytesMax : bytes, call.onDelivered);
   broker.metrics.topics.read(request.topic, bytes);
@@ -244,11 +263,14 @@ export async function fetch(
 }
 
 function noRoomToFetch({ id }: RecordsBroker): BellwetherError {
-  const text = `the deadline passed while the answers to other fetches took all room at broker ${id}: fetch again`;
+  const text = `the fetch timed out because other fetch responses exhausted the memory budget of broker ${id}; retry the fetch`;
   return new BellwetherError('REQUEST_TIMEOUT', text, { metadata: { broker: id } });
 }
 
-/** Which offset of a partition is wanted: the log start offset, the high watermark, that of the youngest record or of a time. */
+/**
+ * The offset to look up: the log start offset ('earliest'), the high watermark ('latest'), the record with the
+ * highest timestamp ('youngest'), or the first record at or after a timestamp.
+ */
 export type OffsetPosition = 'earliest' | 'latest' | 'youngest' | { readonly timestampMs: number };
 
 export interface ListOffsetRequest extends PartitionRef {
@@ -257,17 +279,20 @@ export interface ListOffsetRequest extends PartitionRef {
 
 export interface ListedOffset {
   readonly offset: Offset;
-  /** Term of the leader that answers. */
+  /** Current term of the responding leader. */
   readonly term: number;
-  /** Of the record found by its time; undefined when there is none as young, or none was asked for. */
+  /**
+   * Timestamp of the record that a timestamp lookup found. Undefined if no record matched or the lookup was not by
+   * timestamp.
+   */
   readonly timestampMs?: number | undefined;
 }
 
 /**
- * Tells where a partition that this broker leads can be read from. All but the earliest offset is linearizable.
+ * Looks up an offset in a partition that this broker leads. Every lookup except 'earliest' is linearizable.
  *
- * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER, NO_LEADER, NOT_ENOUGH_REPLICAS,
- * TOO_MANY_READS, REQUEST_TIMEOUT.
+ * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER, NO_LEADER, NOT_ENOUGH_REPLICAS, TOO_MANY_READS,
+ * REQUEST_TIMEOUT.
  */
 export async function listOffset(
   broker: RecordsBroker,
@@ -290,15 +315,16 @@ export async function listOffset(
 }
 
 export interface DeleteRecordsRequest extends PartitionRef {
-  /** Records below are deleted; all that are committed where it is left out. */
+  /** Records below this offset are deleted. Defaults to the high watermark, which deletes all committed records. */
   readonly before?: number | undefined;
 }
 
 /**
- * Deletes the oldest records of a partition that this broker leads, on all replicas; returns the log start offset.
+ * Deletes the oldest records of a partition that this broker leads, on all replicas. Returns the new log start
+ * offset.
  *
- * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER, NO_LEADER, OFFSET_OUT_OF_RANGE, or as a produce with
- * acks all.
+ * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER, NO_LEADER, OFFSET_OUT_OF_RANGE, or any error of a
+ * produce request with acks=all.
  */
 export async function deleteRecords(
   broker: RecordsBroker,

@@ -1,31 +1,33 @@
 /**
- * How many replicas a new topic gets, and on which brokers they may be. Brokers that are yet to come count: a topic that
- * is made while the cluster starts would else have fewer replicas for good.
+ * Determines the replication factor of a new topic and the brokers that can host its replicas. Brokers that are
+ * expected to join are counted. Otherwise a topic created during cluster startup would permanently have too few
+ * replicas.
  */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { asLogIndex, type BrokerId } from '../../raft/types.js';
 import type { TopicsBroker } from './topics-broker.js';
 
-/** Consumer groups past their retention that a partition deletes at a time. */
+/** Default replication factor of a new topic, if the cluster has at least this many brokers. */
 const REPLICATION_FACTOR_DEFAULT = 3;
 
 export interface AskedReplicas {
   readonly topic: string;
-  /** Undefined for the default: three, or all brokers if they are fewer. */
+  /** Requested replication factor. Defaults to 3, or to the number of brokers if that is lower. */
   readonly replicationFactor: number | undefined;
 }
 
 export interface EnoughBrokers {
   readonly replicationFactor: number;
-  /** Those that replicas may be placed on; at least as many as there are replicas. */
+  /** Active brokers that can host replicas. There are at least `replicationFactor` of them. */
   readonly active: readonly BrokerId[];
 }
 
 /**
- * Resolves once there are brokers for all replicas. Waits only while some are yet to come that would be enough.
+ * Resolves once enough brokers are active for the replication factor. Waits only if the brokers that are expected
+ * to join would be enough.
  *
- * @throws BellwetherError INVALID_REPLICATION_FACTOR; TOPIC_ALREADY_EXISTS instead of a wait; NO_LEADER while this broker
- * knows of no cluster.
+ * @throws BellwetherError INVALID_REPLICATION_FACTOR; TOPIC_ALREADY_EXISTS instead of waiting for a topic that
+ * exists; NO_LEADER if this broker has no cluster metadata yet.
  */
 export async function enoughBrokers(
   broker: TopicsBroker,
@@ -41,7 +43,9 @@ export async function enoughBrokers(
     const replicationFactor = asked ?? Math.max(1, Math.min(REPLICATION_FACTOR_DEFAULT, all));
     if (replicationFactor <= active.length) return { replicationFactor, active };
     if (cluster.state.topics.has(topic)) {
-      throw new BellwetherError('TOPIC_ALREADY_EXISTS', `topic ${topic} exists`, { metadata: { topic } });
+      throw new BellwetherError('TOPIC_ALREADY_EXISTS', `topic ${topic} already exists`, {
+        metadata: { topic },
+      });
     }
     const leftMs = deadlineMs - clock.monotonicMs();
     const next = asLogIndex(cluster.appliedIndex + 1);
@@ -52,14 +56,17 @@ export async function enoughBrokers(
   }
 }
 
-/** First those that the cluster was started with, in their order. */
+/** Returns the active brokers. The cluster's bootstrap brokers come first, in their configured order. */
 function activeBrokers({ options, cluster }: TopicsBroker): BrokerId[] {
   const { brokers } = cluster.state;
   const known = [...new Set([...options.bootstrap.filter((id) => brokers.has(id)), ...brokers.keys()])];
   return known.filter((id) => brokers.get(id)?.status === 'ACTIVE');
 }
 
-/** Those that the cluster was started with and that were not there yet, and those that were added, or lost their disk. */
+/**
+ * Returns the brokers that are expected to join: bootstrap brokers that have not registered yet, and brokers with
+ * the status JOINING or REPLACING.
+ */
 function awaitedBrokers({ cluster }: TopicsBroker): BrokerId[] {
   const { brokers } = cluster.state;
   const unregistered = (cluster.members ?? []).filter((id) => !brokers.has(id));
@@ -74,10 +81,10 @@ function tooFewBrokers(asked: number, active: number, awaited: readonly BrokerId
   const advice =
     missing === ''
       ? ''
-      : `; ${missing} did not join in time: start what is missing, or ask for at most ${String(active)}`;
+      : `; ${missing} did not join in time: start the missing brokers or use a replication factor of at most ${String(active)}`;
   return new BellwetherError(
     'INVALID_REPLICATION_FACTOR',
-    `replication factor ${String(asked)} asked for, ${String(active)} brokers are active${advice}`,
+    `replication factor ${String(asked)} is larger than the number of active brokers (${String(active)})${advice}`,
     {
       metadata: {
         replication_factor: String(asked),

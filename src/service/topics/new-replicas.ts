@@ -1,4 +1,4 @@
-/** Where the replicas of new partitions go: where the cluster places them, or where whoever makes them wants them. */
+/** Assigns replicas to new partitions automatically, or validates a manual replica assignment. */
 
 import { candidatesOf, placeReplicas } from '../../cluster/placement.js';
 import { BROKERS_MAX, PARTITIONS_MAX } from '../../base/limits.js';
@@ -6,10 +6,10 @@ import type { BrokerId } from '../../raft/types.js';
 import { checkCount, checkDistinct, invalid } from '../call/fields.js';
 import type { TopicsBroker } from './topics-broker.js';
 
-/** For each new partition its replicas, the preferred leader first. */
+/** The replicas of each new partition, with the preferred leader first. */
 export type Assignments = readonly (readonly BrokerId[])[];
 
-/** Spreads partitions over the brokers that are `active`; those that are alive lead first. */
+/** Distributes new partitions across the `active` brokers. Live brokers are chosen first as preferred leaders. */
 export function placed(
   broker: TopicsBroker,
   active: readonly BrokerId[],
@@ -22,7 +22,7 @@ export function placed(
 }
 
 /**
- * Checks replicas that were chosen, each partition with as many as the others, and returns how many that is.
+ * Validates a manual replica assignment and returns its replication factor, which must be equal for all partitions.
  *
  * @throws BellwetherError INVALID_REQUEST
  */
@@ -33,9 +33,9 @@ export function checkAssignments({ cluster }: TopicsBroker, assignments: Assignm
     checkCount('replicas', replicas, 1, BROKERS_MAX);
     checkDistinct('replicas', replicas);
     const unknown = replicas.find((id) => cluster.state.brokers.get(id)?.status !== 'ACTIVE');
-    if (unknown !== undefined) throw invalid('replicas', 'must be brokers that are active', unknown);
+    if (unknown !== undefined) throw invalid('replicas', 'must contain only active brokers', unknown);
     if (replicas.length !== replicationFactor) {
-      throw invalid('replicas', 'must be as many for each partition', replicas.length);
+      throw invalid('replicas', 'must have the same number of brokers for every partition', replicas.length);
     }
   }
   return replicationFactor;

@@ -1,4 +1,4 @@
-/** The settings of a topic as requests write them: checked on the way in, described on the way out. */
+/** Validates the topic configs in requests and describes them in responses. */
 
 import {
   TOPIC_CONFIG,
@@ -10,18 +10,22 @@ import {
 } from '../../cluster/topic-config.js';
 import { invalid } from '../call/fields.js';
 
-/** Values by name; a number may be written as text. */
+/** Topic config values by name. A number may be given as a string. */
 export type Settings = Readonly<Record<string, string | number>>;
 
 export interface Setting {
   readonly name: TopicConfigName;
   readonly value: number;
-  /** False for a default. */
+  /** Whether the topic overrides the default value. */
   readonly isSet: boolean;
   readonly unit: string;
 }
 
-/** @throws BellwetherError INVALID_REQUEST that names the entry as `FIELD.NAME` */
+/**
+ * Parses and validates topic config overrides.
+ *
+ * @throws BellwetherError INVALID_REQUEST, which identifies the invalid entry as `FIELD.NAME`.
+ */
 export function checkedSettings(field: string, settings: Settings): TopicOverrides {
   const set: Partial<Record<TopicConfigName, number>> = {};
   for (const [text, value] of Object.entries(settings)) {
@@ -29,13 +33,17 @@ export function checkedSettings(field: string, settings: Settings): TopicOverrid
     const number = typeof value === 'number' || /^-?\d{1,16}$/.test(value) ? Number(value) : Number.NaN;
     const problem = topicConfigProblem(name, number);
     if (problem !== undefined) throw invalid(`${field}.${name}`, problem, value);
-    if (set[name] !== undefined) throw invalid(`${field}.${name}`, 'must not be named twice');
+    if (set[name] !== undefined) throw invalid(`${field}.${name}`, 'must not be specified twice');
     set[name] = number;
   }
   return set;
 }
 
-/** Names of settings, none of which is set in the same request. @throws BellwetherError INVALID_REQUEST */
+/**
+ * Validates the names of topic configs to reset. None of them may also appear in `set`.
+ *
+ * @throws BellwetherError INVALID_REQUEST
+ */
 export function checkedNames(
   field: string,
   names: readonly string[],
@@ -44,17 +52,20 @@ export function checkedNames(
   return names.map((text) => {
     const name = knownName(field, text);
     if (set[name] === undefined) return name;
-    throw invalid(`${field}.${name}`, 'must not be set and reset at once');
+    throw invalid(`${field}.${name}`, 'must not be both set and reset in the same request');
   });
 }
 
 function knownName(field: string, text: string): TopicConfigName {
   const name = topicConfigName(text);
   if (name !== undefined) return name;
-  throw invalid(`${field}.${text.slice(0, 100)}`, `is none of ${TOPIC_CONFIG_NAMES.join(', ')}`);
+  throw invalid(
+    `${field}.${text.slice(0, 100)}`,
+    `unknown topic config; expected one of ${TOPIC_CONFIG_NAMES.join(', ')}`,
+  );
 }
 
-/** All settings, in a fixed order. */
+/** Returns every topic config with its effective value, in a fixed order. */
 export function describeSettings(overrides: TopicOverrides): Setting[] {
   return TOPIC_CONFIG_NAMES.map((name) => {
     const set = overrides[name];

@@ -1,4 +1,4 @@
-/** Topics as clients see them, from what a broker knows. */
+/** Builds topic descriptions for clients from this broker's metadata. */
 
 import type { PartitionAssignment, TopicState } from '../../cluster/cluster-types.js';
 import { hostsOf } from '../../cluster/desired.js';
@@ -6,10 +6,13 @@ import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { ClientState } from '../admission/client-state.js';
 import type { TopicsBroker } from './topics-broker.js';
 
-/** Described in one turn of the event loop: a topic may have thousands, and others write meanwhile. */
+/**
+ * Maximum number of partitions to describe per event loop iteration, so that a topic with thousands of partitions
+ * does not block writes.
+ */
 const PARTITIONS_PER_TURN = 500;
 
-/** A topic as this broker knows it. */
+/** A topic and its partitions, according to this broker's metadata. */
 export interface TopicDescription {
   topic: string;
   topicId: string;
@@ -18,25 +21,28 @@ export interface TopicDescription {
 
 export interface PartitionDescription {
   partition: number;
-  /** Empty while nobody is known to lead. */
+  /** Broker ID of the leader, or empty if no leader is known. */
   leader: string;
   term: number;
-  /** As in Kafka, those that come and those that go are among them while a reassignment runs. */
+  /**
+   * Broker IDs of the replicas. As in Kafka, during a reassignment this includes both the adding and the removing
+   * replicas.
+   */
   replicas: string[];
   inSyncReplicas: string[];
   offlineReplicas: string[];
 }
 
-/** Describes topics, one after the other. */
+/** Describes topics sequentially, and yields to the event loop between chunks of partitions. */
 export class TopicDescriber {
   readonly #broker: TopicsBroker;
   readonly #clientState: ClientState;
   readonly #signal: AbortSignal | undefined;
-  /** Partitions that may still be described in this turn. */
+  /** Number of partitions that can still be described in the current event loop iteration. */
   #left = PARTITIONS_PER_TURN;
   #hadTurn = false;
 
-  /** @param signal Ends a long description that nobody waits for any more. */
+  /** @param signal Aborts a long description when the client cancels the request. */
   constructor(broker: TopicsBroker, clientState: ClientState, signal?: AbortSignal) {
     this.#broker = broker;
     this.#clientState = clientState;
@@ -58,7 +64,10 @@ export class TopicDescriber {
   async #nextTurn(): Promise<void> {
     await this.#clientState.streams.longAnswers.turn(this.#hadTurn);
     if (this.#signal?.aborted === true) {
-      throw new BellwetherError('REQUEST_TIMEOUT', 'the caller gave up while large topics were described');
+      throw new BellwetherError(
+        'REQUEST_TIMEOUT',
+        'the request was cancelled while large topics were being described',
+      );
     }
     this.#hadTurn = true;
     this.#left = PARTITIONS_PER_TURN;

@@ -1,4 +1,4 @@
-/** What a broker knows of the topics that are named, or of all: for each its description, or why there is none. */
+/** Looks up topics by name or ID, and returns a description or an error for each one. */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Access } from '../call/access.js';
@@ -8,20 +8,23 @@ import { TopicDescriber, type TopicDescription } from './topic-description.js';
 import { knownTopic, leadersElected, sortedTopics } from './topics.js';
 import type { TopicsBroker } from './topics-broker.js';
 
-/** By its name or, where that is empty, by its identity. */
+/** Identifies a topic by name or, if the name is empty, by topic ID. */
 export interface TopicWanted {
   readonly topic: string;
   readonly topicId?: string | undefined;
 }
 
 export interface LookUpTopicsRequest {
-  /** All where they are left out. */
+  /** Topics to look up. Defaults to all topics that the caller may describe. */
   readonly topics?: readonly TopicWanted[] | undefined;
-  /** How long to wait for partitions that elect a leader; not at all where it is left out. */
+  /** Maximum time to wait for leader elections in progress. Defaults to 0. */
   readonly leaderWaitMs?: number | undefined;
 }
 
-/** In the order of the request. The term of a partition without a leader is the last one that is known. */
+/**
+ * Returns a description or an error for each topic, in request order. A partition without a leader reports its last
+ * known term.
+ */
 export async function lookUpTopics(
   broker: TopicsBroker,
   { topics, leaderWaitMs = 0 }: LookUpTopicsRequest,
@@ -29,7 +32,8 @@ export async function lookUpTopics(
 ): Promise<(TopicDescription | BellwetherError)[]> {
   const wanted = topics ?? sortedTopics(broker, access);
   const deadlineMs = broker.clock.monotonicMs() + leaderWaitMs;
-  // A client may see its leader die a moment before this broker does. Told the same leader, librdkafka waits for up to a second.
+  // Check peer liveness first, because a client may detect a leader failure just before this broker does. If the
+  // response names the failed leader again, librdkafka backs off for up to a second.
   if (leaderWaitMs > 0 && wanted.length > 0) await broker.liveness.rollCall();
   for (const { topic } of leaderWaitMs === 0 ? [] : wanted) {
     const known = broker.cluster.state.topics.get(topic);
@@ -51,16 +55,17 @@ export async function lookUpTopics(
 }
 
 /**
- * The identity of a topic that the caller may not see is that of none.
+ * Resolves a topic reference to the topic's name. The ID of a topic that the caller may not describe is treated as
+ * unknown.
  *
- * @throws BellwetherError UNKNOWN_TOPIC_ID; NO_LEADER while this broker cannot know
+ * @throws BellwetherError UNKNOWN_TOPIC_ID, or NO_LEADER if this broker's metadata may be stale.
  */
 export function nameOf(broker: TopicsBroker, { topic, topicId = '' }: TopicWanted, access: Access): string {
   if (topic !== '' || topicId === '') return topic;
   const name = broker.cluster.state.topicById(topicId);
   if (name !== undefined && access.may('describe', name)) return name;
   broker.checkInformed();
-  throw new BellwetherError('UNKNOWN_TOPIC_ID', `no topic has the id ${topicId}`, {
+  throw new BellwetherError('UNKNOWN_TOPIC_ID', `unknown topic ID ${topicId}`, {
     metadata: { topic_id: topicId },
   });
 }

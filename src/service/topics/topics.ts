@@ -1,4 +1,4 @@
-/** Creates, describes and deletes topics, and changes their settings, through the controller wherever it is. */
+/** Operations that create, describe, configure and delete topics. Changes are forwarded to the controller. */
 
 import { checkFeatureLevel, unknownTopic } from '../../broker/base/errors.js';
 import { LIMITS } from '../../broker/base/limits.js';
@@ -29,21 +29,29 @@ export interface TopicRequest {
 }
 
 export interface CreateTopicRequest extends TopicRequest {
-  /** As the broker was told where it is left out, or one. */
+  /** Number of partitions. Defaults to the broker's default partition count, or 1 if none is configured. */
   readonly partitions?: number | undefined;
-  /** Three where it is left out, or one on each broker if they are fewer. */
+  /** Number of replicas per partition. Defaults to 3, or to the number of brokers if that is lower. */
   readonly replicationFactor?: number | undefined;
-  /** Stands for the two numbers above; where it is left out the cluster places the replicas. */
+  /**
+   * Manual replica assignment, which overrides `partitions` and `replicationFactor`. If omitted, replicas are
+   * assigned automatically.
+   */
   readonly assignments?: Assignments | undefined;
   readonly config?: Settings | undefined;
-  /** Answer once the partitions have leaders, or half of the time is over: whoever made the topic looks at it next. */
+  /**
+   * Whether to wait for the partitions to have leaders before responding, so that the client can use the topic
+   * immediately. The wait is limited to half of the remaining timeout.
+   */
   readonly awaitsLeaders?: boolean | undefined;
-  /** Only tell what would be made, or why not. */
+  /** Whether to validate the request and return the planned topic without creating it. */
   readonly isDryRun?: boolean | undefined;
 }
 
 /**
- * @throws BellwetherError TOPIC_ALREADY_EXISTS, INVALID_REPLICATION_FACTOR, FEATURE_LEVEL_TOO_LOW, or as
+ * Creates a topic and returns its description.
+ *
+ * @throws BellwetherError TOPIC_ALREADY_EXISTS, INVALID_REPLICATION_FACTOR, FEATURE_LEVEL_TOO_LOW, or any error of
  * `submitCommand`.
  */
 export async function createTopic(
@@ -59,14 +67,16 @@ export async function createTopic(
   checkLevelOf(broker, config);
   const deadlineMs = broker.clock.monotonicMs() + timeoutMs;
   const leftMs = (): number => deadlineMs - broker.clock.monotonicMs();
-  // Half of the time: the rest is for what follows, so that a deadline does not make its outcome unknown.
+  // Wait for brokers for at most half of the timeout. The command needs the rest, because a timeout would leave its
+  // outcome unknown.
   const { replicationFactor, assignments } = await assignmentsOf(broker, request, timeoutMs / 2);
   checkMinInSync('config', config, replicationFactor);
   if (request.isDryRun === true) return plannedTopic(broker, topic, assignments);
   const command = { kind: 'createTopic', topic, replicationFactor, assignments, config } as const;
   await submitCommand(broker, command, leftMs());
   const created = knownTopic(broker, topic);
-  // Half of what is left: the topic is there, and a deadline must not make that unknown.
+  // Wait for at most half of the remaining time. The topic now exists, and a timeout would hide that from the
+  // client.
   if (awaitsLeaders) await leadersElected(broker, created, Math.min(LIMITS.leaderWaitMsMax, leftMs() / 2));
   return new TopicDescriber(broker, clientState).describe(created);
 }
@@ -89,10 +99,16 @@ export function defaultPartitions({ options }: TopicsBroker): number {
   return options.defaultPartitions ?? 1;
 }
 
-/** @throws BellwetherError TOPIC_ALREADY_EXISTS */
+/**
+ * Returns the description of the topic that a dry run would create.
+ *
+ * @throws BellwetherError TOPIC_ALREADY_EXISTS
+ */
 function plannedTopic(broker: TopicsBroker, topic: string, assignments: Assignments): TopicDescription {
   if (broker.cluster.state.topics.has(topic)) {
-    throw new BellwetherError('TOPIC_ALREADY_EXISTS', `topic ${topic} exists`, { metadata: { topic } });
+    throw new BellwetherError('TOPIC_ALREADY_EXISTS', `topic ${topic} already exists`, {
+      metadata: { topic },
+    });
   }
   const unled = { leader: '', term: 0, inSyncReplicas: [], offlineReplicas: [] };
   const partitions = assignments.map((replicas, partition) => ({
@@ -103,14 +119,14 @@ function plannedTopic(broker: TopicsBroker, topic: string, assignments: Assignme
   return { topic, topicId: '', partitions };
 }
 
-/** Resolves when this broker knows who leads each partition of a topic, or after `timeoutMs`. */
+/** Resolves when this broker knows the leader of every partition of a topic, or after `timeoutMs`. */
 export async function leadersElected(
   { table, clock }: Pick<TopicsBroker, 'table' | 'clock'>,
   { partitions }: Pick<TopicState, 'partitions'>,
   timeoutMs: number,
 ): Promise<void> {
   const deadlineMs = clock.monotonicMs() + timeoutMs;
-  // One after the other: one timer and one watcher, however many partitions there are.
+  // Wait for the partitions sequentially, so that only one timer and one watcher exist at a time.
   for (const { group } of partitions) {
     const leftMs = deadlineMs - clock.monotonicMs();
     if (leftMs <= 0) return;
@@ -119,18 +135,19 @@ export async function leadersElected(
 }
 
 export interface AddPartitionsRequest extends TopicRequest {
-  /** How many the topic shall have. */
+  /** Total number of partitions after the change. */
   readonly partitions: number;
-  /** Of those that are new; where it is left out the cluster places their replicas. */
+  /** Manual replica assignment for the new partitions only. If omitted, replicas are assigned automatically. */
   readonly assignments?: Assignments | undefined;
-  /** Only check it. */
+  /** Whether to validate the request without adding partitions. */
   readonly isDryRun?: boolean | undefined;
 }
 
 /**
- * Gives a topic more partitions. Keys that went to one partition may go to another from then on, as in Kafka.
+ * Increases the number of partitions of a topic. As in Kafka, this can change the partition that a key maps to.
  *
- * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, FEATURE_LEVEL_TOO_LOW, REASSIGNMENT_REFUSED, or as `submitCommand`
+ * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, FEATURE_LEVEL_TOO_LOW, REASSIGNMENT_REFUSED, or any error of
+ * `submitCommand`.
  */
 export async function addPartitions(
   broker: TopicsBroker,
@@ -147,7 +164,11 @@ export async function addPartitions(
     checkAssignments(broker, chosen);
     const added = partitions - before;
     if (chosen.length !== added)
-      throw invalid('replicas', `must be there for ${added} partitions`, chosen.length);
+      throw invalid(
+        'replicas',
+        `must contain one assignment for each of the ${added} new partitions`,
+        chosen.length,
+      );
   }
   const active = [...state.brokers.values()].filter(({ status }) => status === 'ACTIVE').map(({ id }) => id);
   const replicationFactor = Math.min(known.replicationFactor, active.length);
@@ -156,7 +177,11 @@ export async function addPartitions(
   await submitCommand(broker, { kind: 'addPartitions', topic, before, assignments }, timeoutMs);
 }
 
-/** @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, or as `submitCommand` */
+/**
+ * Deletes a topic.
+ *
+ * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, or any error of `submitCommand`.
+ */
 export async function deleteTopic(
   broker: TopicsBroker,
   { topic }: TopicRequest,
@@ -168,13 +193,13 @@ export async function deleteTopic(
 
 export interface AlterTopicConfigRequest extends TopicRequest {
   readonly set?: Settings | undefined;
-  /** Names of those that get their defaults back. */
+  /** Names of the topic configs to reset to their defaults. */
   readonly reset?: readonly string[] | undefined;
-  /** Only check it. */
+  /** Whether to validate the request without changing the topic config. */
   readonly isDryRun?: boolean | undefined;
 }
 
-/** Changes settings of a topic, and returns all of them as this broker knows them then. */
+/** Sets or resets topic configs, and returns all configs of the topic after the change. */
 export async function alterTopicConfig(
   broker: TopicsBroker,
   request: AlterTopicConfigRequest,
@@ -194,7 +219,11 @@ export async function alterTopicConfig(
   return describeSettings(knownTopic(broker, topic).config);
 }
 
-/** @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION; NO_LEADER while this broker cannot know */
+/**
+ * Returns a topic's partitions and configs.
+ *
+ * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, or NO_LEADER if this broker's metadata may be stale.
+ */
 export async function describeTopic(
   broker: TopicsBroker,
   { topic }: TopicRequest,
@@ -210,7 +239,10 @@ export async function describeTopic(
 
 export interface ListTopicsRequest {
   readonly pageSize?: number | undefined;
-  /** Of the page before: the name of its last topic, which stays valid as topics come and go. Empty for the first. */
+  /**
+   * Name of the last topic on the previous page, or empty for the first page. The token stays valid when topics are
+   * created or deleted.
+   */
   readonly pageToken: string;
 }
 
@@ -220,11 +252,15 @@ export interface TopicPage {
     readonly partitionCount: number;
     readonly replicationFactor: number;
   }[];
-  /** Empty when this is the last page. */
+  /** Token for the next page, or empty if this is the last page. */
   readonly nextPageToken: string;
 }
 
-/** Topics by name. @throws BellwetherError NO_LEADER while this broker knows of no cluster */
+/**
+ * Returns one page of topics, sorted by name.
+ *
+ * @throws BellwetherError NO_LEADER if this broker has no cluster metadata yet.
+ */
 export function listTopics(
   broker: TopicsBroker,
   { pageSize = PAGE_SIZE_DEFAULT, pageToken }: ListTopicsRequest,
@@ -243,7 +279,11 @@ export function listTopics(
   };
 }
 
-/** All topics that the caller may see, ordered by name. @throws BellwetherError NO_LEADER while this broker knows of no cluster */
+/**
+ * Returns all topics that the caller may describe, sorted by name.
+ *
+ * @throws BellwetherError NO_LEADER if this broker has no cluster metadata yet.
+ */
 export function sortedTopics(broker: TopicsBroker, access: Access): TopicState[] {
   const { clusterId, topics } = broker.cluster.state;
   if (clusterId === '') throw broker.clusterElsewhere();
@@ -251,7 +291,11 @@ export function sortedTopics(broker: TopicsBroker, access: Access): TopicState[]
   return seen.sort((a, b) => (a.topic < b.topic ? -1 : 1));
 }
 
-/** @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION; NO_LEADER while this broker cannot know */
+/**
+ * Returns the metadata of an existing topic.
+ *
+ * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, or NO_LEADER if this broker's metadata may be stale.
+ */
 export function knownTopic(broker: TopicsBroker, topic: string): TopicState {
   const state = broker.cluster.state.topics.get(topic);
   if (state !== undefined) return state;
@@ -259,25 +303,30 @@ export function knownTopic(broker: TopicsBroker, topic: string): TopicState {
   throw unknownTopic(topic);
 }
 
-/** What is in force for a topic, as this broker knows; the defaults for one that it does not know. */
+/** Returns the effective config of a topic, or the defaults if this broker does not know the topic. */
 export function configOf(broker: TopicsBroker, topic: string): TopicConfig {
   return configInForce(broker.cluster.state.topics.get(topic)?.config ?? {});
 }
 
-/** @throws BellwetherError FEATURE_LEVEL_TOO_LOW for an entry that an older release would not know */
+/**
+ * Checks that the cluster's feature level supports every topic config in `set`.
+ *
+ * @throws BellwetherError FEATURE_LEVEL_TOO_LOW
+ */
 function checkLevelOf({ cluster }: TopicsBroker, set: TopicOverrides): void {
-  checkFeatureLevel(cluster.state.featureLevel, featureLevelOf(set), 'to set that');
+  checkFeatureLevel(cluster.state.featureLevel, featureLevelOf(set), 'to set this topic config');
 }
 
 /**
- * More replicas than a partition has can never be in sync. Kafka takes such a topic and then refuses every write with
- * acks all; here it is refused when it is asked for. A reassignment to fewer replicas later is not: see `checkInSync`.
+ * Rejects a `min_insync_replicas` that exceeds the number of replicas, because it could never be met. Kafka accepts
+ * such a config and then rejects every write with acks=all. A later reassignment to fewer replicas is still
+ * allowed; see `checkInSync`.
  *
  * @throws BellwetherError INVALID_REQUEST
  */
 function checkMinInSync(field: string, set: TopicOverrides, replicaCount: number): void {
   const { min_insync_replicas: asked } = set;
   if (asked === undefined || asked <= replicaCount) return;
-  const problem = `${String(asked)} asked for, and the topic has ${String(replicaCount)} replicas`;
+  const problem = `${String(asked)} exceeds the topic's replication factor of ${String(replicaCount)}`;
   throw invalid(`${field}.min_insync_replicas`, problem, asked);
 }

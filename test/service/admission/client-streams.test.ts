@@ -27,7 +27,7 @@ describe('OpenStreams', () => {
     const streams = new OpenStreams('produce', 2);
     const leave = streams.add(new Stream());
     streams.add(new Stream());
-    expect(() => streams.add(new Stream())).toThrow('this broker serves 2 produce streams already');
+    expect(() => streams.add(new Stream())).toThrow('this broker has reached its limit of 2 produce streams');
     leave();
     leave();
     streams.add(new Stream());
@@ -41,7 +41,7 @@ describe('OpenStreams', () => {
     streams.add(open);
     streams.stop(isStopping('n1'));
     expect([gone.ends, open.ends]).toEqual([[], ['stop SHUTTING_DOWN']]);
-    expect(() => streams.add(new Stream())).toThrow('broker n1 is stopping');
+    expect(() => streams.add(new Stream())).toThrow('broker n1 is shutting down');
   });
 });
 

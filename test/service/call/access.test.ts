@@ -32,7 +32,7 @@ describe('a user', () => {
     const [refused] = await producer.sendAllSettled('payments', [{ value: 'tea' }]);
     expect(refused).toMatchObject({ error: { reason: 'PERMISSION_DENIED', outcome: 'NOT_APPLIED' } });
     expect((await rejection(client.fetch(ORDERS, 0))).message).toContain(
-      'user writer lacks the right "read" on topic orders',
+      'user writer does not have the "read" permission on topic orders',
     );
   });
 
@@ -123,7 +123,7 @@ describe('what is open ends', () => {
 it('the log tells who was refused what, and never has a token', async () => {
   const client = await broker.client('writer');
   await rejection(client.fetch({ topic: 'payments', partition: 0 }, 0));
-  expect(broker.log.some((line) => line.includes('refused a caller'))).toBe(true);
+  expect(broker.log.some((line) => line.includes('access denied'))).toBe(true);
   for (const token of broker.tokens.values())
     expect(broker.log.filter((line) => line.includes(token))).toEqual([]);
 });

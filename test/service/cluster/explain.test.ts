@@ -50,7 +50,7 @@ describe('an explanation', () => {
     for (const id of cluster.ids) {
       const why = explained(id);
       expect(why).toMatchObject({ leader: 'n1', preferredLeader: 'n1' });
-      expect(why.summary).toBe('n1 leads in term 1 and is the preferred leader.');
+      expect(why.summary).toBe('n1 is the leader in term 1 and is the preferred leader.');
       expect(obstacles(why)).toEqual({ n1: [], n2: [], n3: [] });
       const lags = why.replicas.map(({ lagEntries }) => lagEntries);
       expect(lags).toEqual(id === 'n1' ? [0, 0, 0] : [undefined, undefined, undefined]);
@@ -62,7 +62,9 @@ describe('an explanation', () => {
     expect(await moved()).toBe('n2');
     const why = explained('n2');
     expect(obstacles(why)).toEqual({ n1: ['COOLING_DOWN'], n2: [], n3: [] });
-    expect(why.summary).toMatch(/^n2 leads in term 2; n1 is preferred and is left alone for another 60 s/);
+    expect(why.summary).toMatch(
+      /^n2 is the leader in term 2; the preferred leader n1 is in a cool-down for another 60 s/,
+    );
     await cluster.run(61_000);
     expect(await cluster.elected(TOPIC, 0, ['n2'])).toBe('n1');
     const after = explained('n1');
@@ -75,7 +77,9 @@ describe('an explanation', () => {
     expect(await moved()).toBe('n2');
     await cluster.run(61_000);
     expect(obstacles(explained('n2'))).toEqual({ n1: ['BALANCE_OFF'], n2: [], n3: [] });
-    expect(explained('n3').summary).toContain('n1 is preferred and could lead, but leadership is not moved');
+    expect(explained('n3').summary).toContain(
+      'the preferred leader n1 is eligible, but leader balancing is disabled',
+    );
   });
 
   it('says who is not heard from', async () => {
@@ -87,7 +91,7 @@ describe('an explanation', () => {
     // Nobody knows how far it had got: it has not answered the new leader, and may lack nothing.
     expect(obstacles(why)['n1']).not.toContain('LAGGING');
     expect(why.replicas.find(({ broker }) => broker === 'n1')?.lagEntries).toBeUndefined();
-    expect(why.summary).toContain('n1 is preferred and is not heard from');
+    expect(why.summary).toContain('the preferred leader n1 is unreachable');
     expect(why.changes.map(({ cause }) => cause).at(-1)).toBe('CREATED');
   });
 
@@ -97,7 +101,7 @@ describe('an explanation', () => {
     await cluster.until(() => explained('n3').leader === undefined);
     const why = explained('n3');
     expect(why.summary).toBe(
-      'Nobody leads: n1, n2 are not heard from, and a quorum of n1, n2, n3 is needed.',
+      'There is no leader: n1, n2 are unreachable, and an election requires a majority of n1, n2, n3.',
     );
     expect(obstacles(why)).toEqual({
       n1: ['NOT_HEARD_FROM', 'COOLING_DOWN'],
@@ -110,16 +114,18 @@ describe('an explanation', () => {
   it('tells of the cluster metadata too: who is the controller, and why', async () => {
     await withTopic();
     const controller = () => explainController(cluster.at('n2').broker);
-    expect(controller().summary).toBe('n1 leads in term 1 and is the preferred leader.');
+    expect(controller().summary).toBe('n1 is the leader in term 1 and is the preferred leader.');
     expect(obstacles(controller())).toEqual({ n1: [], n2: [], n3: [] });
     cluster.crash('n1');
     await cluster.until(() => (controller().leader ?? 'n1') !== 'n1' && controller().changes.length > 1);
-    expect(controller().summary).toMatch(/^n[23] leads in term \d; n1 is preferred and is not heard from\.$/);
+    expect(controller().summary).toMatch(
+      /^n[23] is the leader in term \d; the preferred leader n1 is unreachable\.$/,
+    );
     expect(controller().changes[0]).toMatchObject({ topic: '__cluster', previousLeader: 'n1' });
     cluster.crash('n3');
     await cluster.until(() => controller().leader === undefined);
     expect(controller().summary).toBe(
-      'Nobody leads: n1, n3 are not heard from, and a quorum of n1, n2, n3 is needed.',
+      'There is no leader: n1, n3 are unreachable, and an election requires a majority of n1, n2, n3.',
     );
   });
 

@@ -137,5 +137,5 @@ it('DescribeReplication: the leader tells how far each member is, another broker
     others.map((id) => [id, 'voter', 0]).sort(),
   );
   const refused = ask(cluster.at(others[0] ?? '').broker).describeReplication({ topic: 't', partition: 0 });
-  await expect(refused).rejects.toThrow(/does not lead/);
+  await expect(refused).rejects.toThrow(/is not the leader of/);
 });
