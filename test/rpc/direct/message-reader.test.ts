@@ -58,11 +58,11 @@ it('gives the same messages and frames however they are cut and padded, and keep
 });
 
 it.each([
-  ['a message is too large', data(Buffer.of(0, 1, 0, 0, 1))],
-  ['a message is compressed', data(Buffer.of(1, 0, 0, 0, 1))],
-  ['a frame is too large', frameHeader(FRAME.HEADERS, FLAG.NONE, STREAM.CALL, 65_537)],
-  ['another stream', frameHeader(FRAME.HEADERS, FLAG.NONE, 3, 1)],
-  ['another stream', frameHeader(FRAME.DATA, FLAG.NONE, STREAM.CONNECTION, 1)],
+  ['gRPC message is too large', data(Buffer.of(0, 1, 0, 0, 1))],
+  ['compressed gRPC messages are not supported', data(Buffer.of(1, 0, 0, 0, 1))],
+  ['HTTP/2 frame is too large', frameHeader(FRAME.HEADERS, FLAG.NONE, STREAM.CALL, 65_537)],
+  ['unexpected HTTP/2 stream ID', frameHeader(FRAME.HEADERS, FLAG.NONE, 3, 1)],
+  ['unexpected HTTP/2 stream ID', frameHeader(FRAME.DATA, FLAG.NONE, STREAM.CONNECTION, 1)],
   ['padding is longer', frame(FRAME.DATA, FLAG.PADDED, STREAM.CALL, Buffer.of(2, 0))],
 ])('refuses at once: %s', (text, bytes) => {
   const reader = new MessageReader({ onMessage: () => undefined, onFrame: () => undefined });

@@ -56,7 +56,9 @@ it('says whom it waits for', async () => {
 it('tells clients the name of its machine', () => {
   const port = bound.address.split(':').at(-1) ?? '';
   expect(running.address).toBe(`${hostname()}:${port}`);
-  expect(logged).toContain(`clients are told ${hostname()}:${port}; --advertise names another address`);
+  expect(logged).toContain(
+    `advertising ${hostname()}:${port} to clients; use --advertise to set a different address`,
+  );
 });
 
 it('denies no topic, as it knows of none', async () => {

@@ -269,7 +269,7 @@ describe('ExplainLeader', () => {
     await watched.cancel();
     const why = await wire.at(newLeader).explainLeader({ topic: 'explained' });
     expect(why).toMatchObject({ leader: newLeader, term: newTerm, preferredLeader: leader });
-    expect(why.summary).toContain(`${leader} is preferred and`);
+    expect(why.summary).toContain(`the preferred leader ${leader} is in a cool-down`);
     const standing = why.replicas.find(({ broker }) => broker === leader);
     expect(standing?.obstacles).toContain(LeadershipObstacle.COOLING_DOWN);
     expect(standing?.coolDownMs).toBeGreaterThan(0);

@@ -119,13 +119,15 @@ describe('a caller at the listener for brokers', () => {
     const n2 = await open(brokerFiles(await brokerFolder(join(folder, 'n2'), ca, { id: 'n2' })));
     expect(await callAs('n2', n2)).toBe('taken');
     expect(await callAs('n3', n2)).toBe(
-      'CERTIFICATE_REFUSED: cannot authenticate the caller as broker n3: its certificate is that of broker n2',
+      'CERTIFICATE_REFUSED: cannot authenticate the caller as broker n3: its certificate was issued to broker n2',
     );
   });
 
   it('is refused with the certificate of a user, with that of another CA, and without any', async () => {
     const user = await userFiles(join(folder, 'user'), ca, 'n2');
-    expect(await callAs('n2', await open(user))).toContain('names no host of a broker of this cluster');
+    expect(await callAs('n2', await open(user))).toContain(
+      'does not match the host of any broker in this cluster',
+    );
     const unread = /^CERTIFICATE_REFUSED: the inter-broker listener requires a client certificate/;
     expect(await callAs('n2', await open({ ca: user.ca }))).toMatch(unread);
     const stranger = await userFiles(join(folder, 'stranger'), authority(), 'n2', ca);
@@ -140,12 +142,12 @@ describe('a caller at the listener for brokers', () => {
         ok: true,
         message: expect.stringContaining('127.0.0.1') as string,
       },
-      { subject: address, ok: true, message: 'takes it' },
+      { subject: address, ok: true, message: 'certificate accepted' },
     ]);
     const strange = await brokerFolder(join(folder, 'strange'), authority());
     expect((await checkCertificate(strange, [address]))[1]).toMatchObject({
       ok: false,
-      message: expect.stringContaining('the CA that signed its certificate is not trusted') as string,
+      message: expect.stringContaining('the server certificate is signed by an untrusted CA') as string,
     });
     expect(await checkCertificate(join(folder, 'none'), [])).toMatchObject([{ ok: false }]);
   });
