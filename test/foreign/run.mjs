@@ -44,12 +44,13 @@ function isListed(list, name) {
 }
 
 /** Says how a suite went. @returns {boolean} False when its lists do not say the same */
-function report(name, { passed, failed }, { passing, gaps }) {
+function report(name, { passed, failed }, { passing, gaps, excluded = [] }) {
   const lost = passing.filter((each) => !passed.includes(each));
   const unexplained = failed.filter((each) => !passing.includes(each) && !isListed(Object.keys(gaps), each));
   const gained = passed.filter((each) => !passing.includes(each));
-  console.log(`${name}: ${passed.length} passed of ${passed.length + failed.length}`);
-  for (const [gap, why] of Object.entries(gaps)) console.log(`  ${gap}: ${why}`);
+  console.log(`${name}: ${passed.length} of ${passed.length + failed.length} broker tests passed`);
+  for (const [gap, why] of Object.entries(gaps)) console.log(`  known failure ${gap}: ${why}`);
+  for (const tests of excluded) console.log(`  excluded: ${tests}`);
   if (gained.length > 0) console.log(`  to be added to suites.json: ${JSON.stringify(gained)}`);
   if (lost.length > 0) console.log(`  FAILED: ${lost.join(', ')}`);
   if (unexplained.length > 0)
@@ -78,7 +79,7 @@ for (const name of wanted.length > 0 ? wanted : Object.keys(SUITES)) {
     flags: ['--default-partitions', '4'],
   });
   try {
-    if (!report(name, await suite.run(cluster, folder), lists[name])) process.exitCode = 1;
+    if (!report(name, await suite.run(cluster, folder, lists[name]), lists[name])) process.exitCode = 1;
   } finally {
     await cluster.stop();
     killAllBrokers();

@@ -2,9 +2,47 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { SERVED } from '../../src/kafka/served.js';
 
-it('docs/KAFKA.md has a row for every API that is served, with its versions', () => {
-  const rows = [...readFileSync('docs/KAFKA.md', 'utf8').matchAll(/^\| [A-Z]\w+ +\| (\d+)(?:–(\d+))? /gm)];
-  const documented = rows.map(([, first, last = first]) => `${first} to ${last}`);
-  const served = [...SERVED.values()].map(({ api: { versions } }) => `${versions[0]} to ${versions[1]}`);
+/** API names by API key, as the Kafka protocol defines them. */
+const API_NAMES: Readonly<Record<number, string>> = {
+  0: 'Produce',
+  1: 'Fetch',
+  2: 'ListOffsets',
+  3: 'Metadata',
+  8: 'OffsetCommit',
+  9: 'OffsetFetch',
+  10: 'FindCoordinator',
+  11: 'JoinGroup',
+  12: 'Heartbeat',
+  13: 'LeaveGroup',
+  14: 'SyncGroup',
+  15: 'DescribeGroups',
+  16: 'ListGroups',
+  17: 'SaslHandshake',
+  18: 'ApiVersions',
+  19: 'CreateTopics',
+  20: 'DeleteTopics',
+  21: 'DeleteRecords',
+  22: 'InitProducerId',
+  29: 'DescribeAcls',
+  32: 'DescribeConfigs',
+  33: 'AlterConfigs',
+  35: 'DescribeLogDirs',
+  36: 'SaslAuthenticate',
+  37: 'CreatePartitions',
+  42: 'DeleteGroups',
+  43: 'ElectLeaders',
+  44: 'IncrementalAlterConfigs',
+  45: 'AlterPartitionReassignments',
+  46: 'ListPartitionReassignments',
+  47: 'OffsetDelete',
+  60: 'DescribeCluster',
+};
+
+it('docs/KAFKA.md lists every supported API by name, with its version range', () => {
+  const rows = [...readFileSync('docs/KAFKA.md', 'utf8').matchAll(/^\| ([A-Z]\w+) +\| (\d+)(?:–(\d+))? /gm)];
+  const documented = rows.map(([, name, first, last = first]) => `${name}: ${first} to ${last}`);
+  const served = [...SERVED.values()].map(
+    ({ api: { key, versions } }) => `${API_NAMES[key] ?? `API key ${key}`}: ${versions[0]} to ${versions[1]}`,
+  );
   expect(documented.sort()).toEqual(served.sort());
 });

@@ -16,6 +16,8 @@ const TEST_MS_MAX = 600_000;
 /** Tests of what is not served: transactions, and share groups from 0170 on. */
 const TRANSACTIONS = ['0098', '0103', '0129'];
 const SHARE_GROUPS = '0170';
+/** Tests that use only librdkafka's mock cluster, although they are not marked as local. */
+const MOCK_ONLY = ['0068', '0139', '0150'];
 
 /** Takes minutes; what is built already stays. */
 function build(cwd) {
@@ -39,7 +41,8 @@ export const librdkafka = {
     writeFileSync(settings, `bootstrap.servers=${kafkaBrokers.join()}\ntest.timeout.multiplier=3\n`);
     const named = readFileSync(join(tests, 'test.c'), 'utf8').matchAll(/^ +_TEST\((\d{4})/gm);
     const numbers = [...new Set([...named].map(([, number]) => number))];
-    const waiting = numbers.filter((number) => number < SHARE_GROUPS && !TRANSACTIONS.includes(number));
+    const excluded = [...TRANSACTIONS, ...MOCK_ONLY];
+    const waiting = numbers.filter((number) => number < SHARE_GROUPS && !excluded.includes(number));
     const libraries = ['src', 'src-cpp'].map((each) => join(source, each)).join(':');
     const env = {
       ...process.env,
