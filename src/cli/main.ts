@@ -1,4 +1,4 @@
-/** The command line: all commands, and how a run ends. */
+/** Entry point of the CLI. Registers all commands and maps their results to exit codes. */
 import { Command, CommanderError } from 'commander';
 import { withClientFlags } from './base/client-command.js';
 import { addBackupCommands } from './commands/backup.js';
@@ -30,10 +30,10 @@ import type { CliIo } from './base/io.js';
 import { printError } from './base/output.js';
 import { packageVersion } from '../base/version.js';
 
-/** How a run of the program ends. */
+/** Exit codes of the CLI. */
 export const EXIT_CODE = { done: 0, failed: 1, usage: 2 } as const;
 
-/** Every command, in the order of the help. */
+/** All commands, in the order in which the help lists them. */
 const COMMANDS: readonly ((program: Command, io: CliIo) => void)[] = [
   addUpCommand,
   addServeCommand,
@@ -63,12 +63,12 @@ const COMMANDS: readonly ((program: Command, io: CliIo) => void)[] = [
 ];
 
 /**
- * The program. Commands are added with `program.command()`, so that they inherit how it prints and
- * that it throws instead of ending the process.
+ * Creates the root command. Subcommands must be added with `program.command()` so that they inherit its output
+ * streams and throw instead of calling `process.exit`.
  */
 function createProgram(io: CliIo = processIo()): Command {
   const program = new Command('bellwether')
-    .description('A Kafka-like log whose partitions are led by brokers that Raft elects.')
+    .description('A Kafka-compatible log with Raft replication and leader election for each partition.')
     .version(packageVersion(), '--version', 'print the version')
     .enablePositionalOptions()
     .showHelpAfterError('(see --help)')
@@ -82,13 +82,15 @@ function createProgram(io: CliIo = processIo()): Command {
   return program;
 }
 
-/** Runs the program with `args` (without node and script) and returns its exit code. Never throws. */
+/**
+ * Runs the CLI and returns its exit code. `args` excludes the Node executable and the script path. Never throws.
+ */
 export async function main(args: readonly string[], io: CliIo = processIo()): Promise<number> {
   try {
     await createProgram(io).parseAsync([...args], { from: 'user' });
     return EXIT_CODE.done;
   } catch (error) {
-    // Commander has printed its message already; it ends --help this way too, with 0.
+    // Commander has already printed its message. It also throws after --help, with exit code 0.
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT_CODE.done : EXIT_CODE.usage;
     if (error instanceof OutputClosedError) return EXIT_CODE.done;
     await printError(io.stderr, error).catch(ignore);
@@ -96,7 +98,7 @@ export async function main(args: readonly string[], io: CliIo = processIo()): Pr
   }
 }
 
-/** Nobody reads the output any more, and there is nobody else to tell. */
+/** Ignores a failed write to stdout or stderr, because there is no other stream to report it on. */
 function ignore(): void {
   return undefined;
 }

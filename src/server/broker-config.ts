@@ -1,4 +1,4 @@
-/** What one broker is told at its start, and the bounds of each setting. */
+/** Defines and validates the broker's startup configuration. */
 
 import { z } from 'zod';
 import {
@@ -16,66 +16,69 @@ import { BellwetherError } from '../errors/bellwether-error.js';
 import { FEATURE_LEVEL, FEATURE_LEVEL_FIRST } from '../base/feature-level.js';
 import { BROKERS_MAX, COOL_DOWN_MS_MAX, PARTITIONS_MAX } from '../base/limits.js';
 
-/** Everything that one broker is told at its start. */
+/** The startup configuration of one broker. */
 export interface BrokerConfig {
-  /** Name of this broker, unique in the cluster. */
+  /** Broker ID, unique in the cluster. */
   readonly id: string;
-  /** Guards against mixing data folders of different clusters. */
+  /** Cluster name. It is stored in the data directory, and a directory with a different name is rejected. */
   readonly cluster: string;
-  /** HOST:PORT for clients; port 0 takes a free one. */
+  /** HOST:PORT of the gRPC client listener. Port 0 selects a free port. */
   readonly listen: string;
-  /** HOST:PORT for the other brokers. */
+  /** HOST:PORT of the inter-broker listener. */
   readonly peerListen: string;
-  /** HOST:PORT that clients are told; undefined for that of `listen`. */
+  /** HOST:PORT advertised to gRPC clients. Defaults to `listen`. */
   readonly advertise: string | undefined;
   /**
-   * HOST:PORT for Kafka's clients; where it is left out this broker does not listen for them. With a "+" behind it the next
-   * free port is taken where that one is not free.
+   * HOST:PORT of the Kafka listener, which is disabled if this is not set. With a "+" suffix, the broker uses the
+   * next free port if the given one is in use.
    */
   readonly kafkaListen?: string | undefined;
-  /** HOST:PORT that Kafka's clients are told; that of `kafkaListen` where it is left out. */
+  /** HOST:PORT advertised to Kafka clients. Defaults to `kafkaListen`. */
   readonly kafkaAdvertise?: string | undefined;
-  /** HOST:PORT for clients that are outside of the brokers' network, as that of containers is one. */
+  /** HOST:PORT of the listener for gRPC clients outside the brokers' network, such as a container network. */
   readonly outsideListen?: string | undefined;
-  /** HOST:PORT that those are told; that of `outsideListen` where it is left out. */
+  /** HOST:PORT advertised to external gRPC clients. Defaults to `outsideListen`. */
   readonly outsideAdvertise?: string | undefined;
-  /** The same for Kafka's clients. */
+  /** HOST:PORT of the listener for Kafka clients outside the brokers' network. */
   readonly kafkaOutsideListen?: string | undefined;
   readonly kafkaOutsideAdvertise?: string | undefined;
-  /** HOST:PORT for probes and metrics, with "+" as above; where it is left out this broker does not listen for them. */
+  /**
+   * HOST:PORT of the HTTP listener for probes, metrics and the console, which is disabled if this is not set. With
+   * a "+" suffix, the broker uses the next free port if the given one is in use.
+   */
   readonly httpListen?: string | undefined;
-  /** What people may do in the console at `httpListen`; `read` where it is left out. */
+  /** Access level of the web console. Defaults to `read`. */
   readonly console?: 'off' | 'read' | 'manage' | undefined;
-  /** Names by which its console is called, besides those that it has anyway. */
+  /** Additional host names that the console accepts in the Host header. */
   readonly consoleHosts?: readonly string[] | undefined;
-  /** Partitions of a topic that is created without a number; 1 where it is left out. */
+  /** Default number of partitions for new topics. Defaults to 1. */
   readonly defaultPartitions?: number | undefined;
   /**
-   * Peer addresses by name. To begin a cluster every broker's, this one's included; the order is a preference.
-   * To join one, those to dial first.
+   * Inter-broker addresses by broker ID. To bootstrap a cluster, list all brokers, including this one, in order of
+   * preference for the controller role. To join a cluster, list the brokers to contact first.
    */
   readonly peers: ReadonlyMap<string, string>;
-  /** With a fresh data folder: join an existing cluster instead of beginning one. */
+  /** Whether to join an existing cluster instead of bootstrapping a new one if the data directory is empty. */
   readonly join: boolean;
-  /** Data folder. */
+  /** Path of the data directory. */
   readonly data: string;
-  /** Folder with the certificates of this broker; without TLS where it is left out. */
+  /** Directory that contains the broker's TLS certificates and key. TLS is disabled if this is not set. */
   readonly tlsDir?: string | undefined;
-  /** With `tlsDir`: takes callers without TLS too, for as long as a cluster moves to TLS. */
+  /** Whether to accept plaintext connections although `tlsDir` is set, for migrating a cluster to TLS. */
   readonly allowPlaintext?: boolean | undefined;
-  /** Empty for none. */
+  /** Rack or zone of the broker, or an empty string for none. */
   readonly rack: string;
-  /** Users who may do everything. Where it is left out rights do not hold: everybody may. */
+  /** Super users, who have all permissions. Authorization is disabled if this is not set. */
   readonly admins?: readonly string[] | undefined;
-  /** Whether this broker hands partitions back to their preferred leaders; undefined for the default, on. */
+  /** Settings for transferring leadership back to preferred leaders. Leader balancing is enabled by default. */
   readonly leaderBalance?: LeaderBalanceConfig | undefined;
-  /** Pause between two looks for records that are past their retention; 60 s where it is left out. */
+  /** Interval between retention checks. Defaults to 60 s. */
   readonly retentionCheckMs?: number | undefined;
-  /** Bytes of the disk that are not for records; 256 MiB where it is left out. */
+  /** Free disk space below which the broker rejects produce requests. Defaults to 256 MiB. */
   readonly diskReserveBytes?: number | undefined;
-  /** Highest feature level that this broker says it knows; that of its release where it is left out. */
+  /** Highest feature level that this broker reports as supported. Defaults to the highest level of this release. */
   readonly featureLevel?: number | undefined;
-  /** How long every broker must know a feature level before it is put in force; 10 minutes where it is left out. */
+  /** Time for which all brokers must support a feature level before it is activated. Defaults to 10 minutes. */
   readonly featureLevelDelayMs?: number | undefined;
 }
 
@@ -89,14 +92,14 @@ const LISTENER_SETTINGS = [
 ] as const;
 type ListenerSetting = (typeof LISTENER_SETTINGS)[number];
 
-/** Each names what clients are told of the listener behind it. */
+/** Pairs of an advertised address setting and the listener setting that it requires. */
 const ADVERTISED = [
   ['kafkaAdvertise', 'kafkaListen'],
   ['outsideAdvertise', 'outsideListen'],
   ['kafkaOutsideAdvertise', 'kafkaOutsideListen'],
 ] as const;
 
-/** Listeners that other machines reach without TLS, each as HOST:PORT. */
+/** Returns the HOST:PORT of each non-loopback listener that accepts plaintext connections. */
 export function exposedListeners(
   config: Pick<BrokerConfig, ListenerSetting | 'tlsDir' | 'allowPlaintext'>,
 ): string[] {
@@ -109,27 +112,27 @@ export function exposedListeners(
 
 export interface LeaderBalanceConfig {
   readonly on: boolean;
-  /** How long a broker that came back is left alone. */
+  /** Delay before leadership moves back to a restarted broker. */
   readonly coolDownMs: number;
 }
 
 const COOL_DOWN_MS_DEFAULT = 60_000;
 
-/** As many as are tried for a port behind which stands a "+". */
+/** Number of ports that a listener with a "+" suffix tries. */
 const NEAR_PORTS = 100;
 
-/** Bounds of the pause between two looks for records that are past their retention. */
+/** Minimum and maximum interval between retention checks. */
 const RETENTION_CHECK_MS_MIN = 100;
 const RETENTION_CHECK_MS_MAX = 86_400_000;
 
-/** A pause of an upgrade longer than this is none: say --feature-level instead. */
+/** Maximum feature level delay: four weeks. Use `--feature-level` to keep an upgrade reversible for longer. */
 const FEATURE_LEVEL_DELAY_MS_MAX = 2_419_200_000;
 
 const text = z.string({
-  error: ({ input }) => (input === undefined ? 'is missing' : 'must be a text'),
+  error: ({ input }) => (input === undefined ? 'is required' : 'must be a string'),
 });
 
-/** On or off: a flag without a value, "true" or "false" in the environment. */
+/** A boolean setting: a flag without a value, or "true" or "false" in an environment variable. */
 const toggle = z
   .union(
     [z.boolean(), z.enum(['true', 'false']).transform((value) => value === 'true')],
@@ -137,9 +140,9 @@ const toggle = z
   )
   .default(false);
 
-const name = text.refine(isBrokerName, 'must have 1 to 64 characters a-z, A-Z, 0-9, ".", "_" or "-"');
+const name = text.refine(isBrokerName, 'must be 1 to 64 characters from a-z, A-Z, 0-9, ".", "_" and "-"');
 
-/** A text of which `problemOf` says what is wrong with it. */
+/** Returns a string schema that is validated by `problemOf`, which returns an error message or undefined. */
 function checkedText(problemOf: (value: string) => string | undefined) {
   return text.superRefine((value, context) => {
     const message = problemOf(value);
@@ -165,58 +168,61 @@ const peers = text.transform((value, context) => {
       });
       return z.NEVER;
     }
-    if (map.has(id)) context.addIssue({ code: 'custom', message: `names ${id} twice` });
+    if (map.has(id)) context.addIssue({ code: 'custom', message: `lists broker ${id} more than once` });
     map.set(id, at);
   }
   if (map.size > BROKERS_MAX) {
-    context.addIssue({ code: 'custom', message: `names more than ${String(BROKERS_MAX)} brokers` });
+    context.addIssue({ code: 'custom', message: `lists more than ${String(BROKERS_MAX)} brokers` });
   }
   return map;
 });
 
 const admins = text
   .transform((value) => value.split(',').map((user) => user.trim()))
-  .refine((users) => users.every(isUserName), 'must be names of users, separated by commas')
-  .refine((users) => !users.includes(ANONYMOUS), `must not name ${ANONYMOUS}: that is everybody`);
+  .refine((users) => users.every(isUserName), 'must be a comma-separated list of user names')
+  .refine(
+    (users) => !users.includes(ANONYMOUS),
+    `must not include ${ANONYMOUS}, which represents all unauthenticated clients`,
+  );
 
 const consoleHosts = text
   .transform((value) => value.split(',').map((host) => host.trim()))
-  .refine((hosts) => hosts.every(isHostName), 'must be names of hosts without ports, separated by commas');
+  .refine((hosts) => hosts.every(isHostName), 'must be a comma-separated list of host names without ports');
 
 const coolDown = text
-  .regex(/^\d{1,7}$/, 'must be a whole number')
+  .regex(/^\d{1,7}$/, 'must be a non-negative integer')
   .transform(Number)
   .refine((ms) => ms <= COOL_DOWN_MS_MAX, `must be at most ${String(COOL_DOWN_MS_MAX)}`);
 
 const retentionCheck = text
-  .regex(/^\d{1,8}$/, 'must be a whole number')
+  .regex(/^\d{1,8}$/, 'must be a positive integer')
   .transform(Number)
   .refine(
     (ms) => ms >= RETENTION_CHECK_MS_MIN && ms <= RETENTION_CHECK_MS_MAX,
     `must be from ${String(RETENTION_CHECK_MS_MIN)} to ${String(RETENTION_CHECK_MS_MAX)}`,
   );
 
-const diskReserve = text.regex(/^\d{1,15}$/, 'must be a whole number').transform(Number);
+const diskReserve = text.regex(/^\d{1,15}$/, 'must be a non-negative integer').transform(Number);
 
 const partitions = text
-  .regex(/^\d{1,5}$/, 'must be a whole number')
+  .regex(/^\d{1,5}$/, 'must be a positive integer')
   .transform(Number)
   .refine((count) => count >= 1 && count <= PARTITIONS_MAX, `must be from 1 to ${String(PARTITIONS_MAX)}`);
 
 const featureLevel = text
-  .regex(/^\d{1,3}$/, 'must be a whole number')
+  .regex(/^\d{1,3}$/, 'must be a positive integer')
   .transform(Number)
   .refine(
     (level) => level >= FEATURE_LEVEL_FIRST && level <= FEATURE_LEVEL,
-    `must be from ${String(FEATURE_LEVEL_FIRST)} to ${String(FEATURE_LEVEL)}, the highest that this release knows`,
+    `must be from ${String(FEATURE_LEVEL_FIRST)} to ${String(FEATURE_LEVEL)}, the highest level that this release supports`,
   );
 
 const featureLevelDelay = text
-  .regex(/^\d{1,9}$/, 'must be a whole number')
+  .regex(/^\d{1,9}$/, 'must be a non-negative integer')
   .transform(Number)
   .refine(
     (ms) => ms <= FEATURE_LEVEL_DELAY_MS_MAX,
-    `must be at most ${String(FEATURE_LEVEL_DELAY_MS_MAX)}, four weeks`,
+    `must be at most ${String(FEATURE_LEVEL_DELAY_MS_MAX)} (four weeks)`,
   );
 
 const brokerSchema = z
@@ -256,16 +262,15 @@ const brokerSchema = z
     if (problem !== undefined) context.addIssue({ code: 'custom', path: ['peers'], message: problem });
     for (const [advertise, listen] of ADVERTISED) {
       if (config[advertise] === undefined || config[listen] !== undefined) continue;
-      context.addIssue({ code: 'custom', path: [advertise], message: `needs ${flagOf(listen)}` });
+      context.addIssue({ code: 'custom', path: [advertise], message: `requires ${flagOf(listen)}` });
     }
     if (config.allowPlaintext && config.tlsDir === undefined) {
-      context.addIssue({ code: 'custom', path: ['allowPlaintext'], message: 'needs --tls-dir' });
+      context.addIssue({ code: 'custom', path: ['allowPlaintext'], message: 'requires --tls-dir' });
     }
     const exposed = config.requireTls ? exposedListeners(config) : [];
     if (exposed.length > 0) {
-      const next =
-        config.tlsDir === undefined ? 'name certificates with --tls-dir' : 'leave out --allow-plaintext';
-      const message = `other machines would reach ${exposed.join(', ')} without TLS: ${next}, or listen on 127.0.0.1`;
+      const next = config.tlsDir === undefined ? 'enable TLS with --tls-dir' : 'remove --allow-plaintext';
+      const message = `${exposed.join(', ')} would accept plaintext connections from other machines: ${next}, or listen on 127.0.0.1`;
       context.addIssue({ code: 'custom', path: ['requireTls'], message });
     }
   });
@@ -273,15 +278,16 @@ const brokerSchema = z
 function peersProblem({ id, peers, join }: { id: string; peers: Map<string, string>; join: boolean }) {
   if (!join) {
     if (peers.has(id)) return undefined;
-    return `does not name this broker, ${id}; one that joined its cluster is started with --join every time`;
+    return `does not include this broker, ${id}; a broker that joined an existing cluster needs --join on every start`;
   }
   const others = [...peers.keys()].filter((peer) => peer !== id);
-  return others.length > 0 ? undefined : 'names no broker of the cluster to join';
+  return others.length > 0 ? undefined : 'must include at least one broker of the cluster to join';
 }
 
 /**
- * A broker that is told nothing serves this machine, at the usual port or the next free one: far from those that it was
- * told for other things, as its neighbours may have been told the next ones.
+ * Returns the HTTP listener address. The default is the standard port on loopback, or the next free port. If
+ * another listener is within `NEAR_PORTS` of the standard port, an ephemeral port is used instead, because other
+ * brokers on this machine may be configured with the adjacent ports.
  */
 function httpListenOf(settings: Pick<BrokerConfig, ListenerSetting>): string | undefined {
   const { httpListen } = settings;
@@ -294,22 +300,23 @@ function httpListenOf(settings: Pick<BrokerConfig, ListenerSetting>): string | u
   return isNear ? `${host}:0` : `${host}:${String(httpPort)}+`;
 }
 
-/** Settings as they were checked, with the defaults of those that were left out. */
+/** Validated settings, with defaults applied. */
 export type BrokerSettings = z.output<typeof brokerSchema>;
 
-/** The names of all settings. */
+/** Names of all broker settings. */
 export const BROKER_SETTINGS = Object.keys(brokerSchema.shape);
 
-/** The flag of a setting: `peerListen` is --peer-listen. */
+/** Returns the flag for a setting, such as `--peer-listen` for `peerListen`. */
 export function flagOf(setting: string): string {
   return `--${setting.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }
 
 /**
- * Checks the settings of `bellwether serve`.
+ * Validates the settings of `bellwether serve` and applies defaults.
  *
- * @param placeOf - Where a setting was made, for messages.
- * @throws BellwetherError INVALID_REQUEST that names every setting that is wrong, all at once.
+ * @param labelOf - Returns the name to use for a setting in error messages, such as its flag or environment
+ * variable.
+ * @throws BellwetherError INVALID_REQUEST that lists every invalid setting.
  */
 export function checkBrokerSettings(
   given: Readonly<Record<string, unknown>>,

@@ -75,7 +75,7 @@ describe('broker add', () => {
       'n4=h:2',
     ]);
     expect([exitCode, stdout]).toEqual([EXIT_CODE.done, 'n4\th:2\tACTIVE\n']);
-    expect(stderr).toBe('n4 is admitted; waiting for it to be started\nn4 is ACTIVE\n');
+    expect(stderr).toBe('n4 was added; waiting for it to start\nn4 is ACTIVE\n');
   });
 });
 
@@ -93,8 +93,8 @@ describe('broker remove', () => {
     const { stdout, stderr } = await cli(script, ['broker', 'remove', 'n3', '--output', 'json']);
     expect(stderr.split('\n')).toEqual([
       'moved 1/3 partitions off n3',
-      'moved 3/3 partitions off n3; waiting for it to leave the group of the cluster metadata',
-      'moved 3/3 partitions off n3; it is gone',
+      'moved 3/3 partitions off n3; waiting for it to leave the metadata group',
+      'moved 3/3 partitions off n3; the broker was removed',
       '',
     ]);
     expect(stdout).toBe('{"broker":"n3","removed":true,"partitions_moved":3,"partitions":3}\n');
@@ -114,8 +114,8 @@ describe('broker remove', () => {
     const args = ['broker', 'remove', 'n3', '--timeout', '1'];
     const { exitCode, stdout, stderr } = await cli(script, args);
     expect([exitCode, stdout]).toEqual([EXIT_CODE.failed, '']);
-    expect(stderr).toContain('not done after 1 s: moved 0/3 partitions off n3');
-    expect(stderr).toContain('bellwether broker list" shows how far it is.');
+    expect(stderr).toContain('timed out after 1 s: moved 0/3 partitions off n3');
+    expect(stderr).toContain('bellwether broker list" to check its progress.');
   });
 
   it('refuses a broker that is not there before it changes anything', async () => {
@@ -143,8 +143,8 @@ describe('broker replace', () => {
       ['broker', 'replace', 'n3'],
     );
     expect(stderr.split('\n')).toEqual([
-      'took n3 out of 0/2 partitions',
-      'took n3 out of 2/2 partitions; start it with an empty data folder',
+      'removed n3 from 0/2 partitions',
+      'removed n3 from 2/2 partitions; start it with an empty data directory',
       '',
     ]);
     expect(stdout).toBe('n3\tJOINING\t0\t2\n');
@@ -186,9 +186,9 @@ describe('topic reassign', () => {
     const { stdout, stderr } = await run(args);
     expect(asked).toEqual([['n2']]);
     expect(stderr.split('\n')).toEqual([
-      't/0 is about to move',
-      't/0 moves to n2: voters n1, learners n2 (12 entries behind)',
-      't/0 is on n2',
+      'waiting for the reassignment of t/0 to start',
+      'reassigning t/0 to n2: voters n1, learners n2 (12 entries behind)',
+      't/0 has replicas n2',
       '',
     ]);
     expect(stdout).toBe('t\t0\tn2\tfalse\n');

@@ -138,7 +138,9 @@ describe('consume', () => {
     const { cli } = await startOrders();
     const { exitCode, stdout, stderr } = await cli(['consume', 'orders', '-p', '0', '-e', '-o', '3000']);
     expect([exitCode, stdout]).toEqual([EXIT_CODE.failed, '']);
-    expect(stderr).toContain('bellwether: OFFSET_OUT_OF_RANGE: offset 3000 of orders/0 is not in [0, 2]');
+    expect(stderr).toContain(
+      'bellwether: OFFSET_OUT_OF_RANGE: offset 3000 of orders/0 is outside the range [0, 2]',
+    );
   });
 
   it('-o N -e begins at the end where N is the end', async () => {
@@ -223,17 +225,17 @@ describe('consume', () => {
         : fail('STORAGE_CORRUPT');
     const { exitCode, stdout, stderr } = await cli(['consume', 'orders', '-p', '0']);
     expect([exitCode, stdout]).toEqual([EXIT_CODE.failed, 'a\n']);
-    expect(stderr).toMatch(/^1 record \(3 bytes\) consumed before it failed\nbellwether: STORAGE_CORRUPT/);
+    expect(stderr).toMatch(/^1 record \(3 bytes\) consumed before the error\nbellwether: STORAGE_CORRUPT/);
   });
 
   it.each([
-    [['-f', '%q'], '"%q" is unknown'],
-    [['-f', 'a\\q'], '"\\q" is unknown'],
+    [['-f', '%q'], '"%q" is not a valid format specifier'],
+    [['-f', 'a\\q'], '"\\q" is not a valid escape sequence'],
     [['-o', 'middle'], '"beginning", "end"'],
-    [['-o', '@yesterday'], 'milliseconds since 1970'],
-    [['-o', '@2023-11-14T22:13:20'], 'milliseconds since 1970'],
-    [['-o', '@2023-13-14'], 'milliseconds since 1970'],
-    [['-J', '-f', '%s'], 'exclude each other'],
+    [['-o', '@yesterday'], 'milliseconds since the Unix epoch'],
+    [['-o', '@2023-11-14T22:13:20'], 'milliseconds since the Unix epoch'],
+    [['-o', '@2023-13-14'], 'milliseconds since the Unix epoch'],
+    [['-J', '-f', '%s'], 'are mutually exclusive'],
   ])('refuses %j', async (flags, message) => {
     const { cli } = await startLog(1);
     const { exitCode, stderr } = await cli(['consume', 'orders', ...flags]);

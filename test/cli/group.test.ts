@@ -39,7 +39,7 @@ it('groups are listed, described, and deleted: group delete says what the group 
   for (const command of ['delete', 'describe']) {
     const unknown = await run(['group', command, 'billing', '--bootstrap', bootstrap]);
     expect(unknown).toMatchObject({ exitCode: 1, stdout: '' });
-    expect(unknown.stderr).toContain('there is no consumer group billing');
+    expect(unknown.stderr).toContain('consumer group billing does not exist');
   }
 });
 
@@ -73,7 +73,7 @@ it('shows who the members of a group are and what each has, and deletes nothing 
   for (const flags of [[], ['--topic', 'orders']]) {
     const refused = await run(['group', 'delete', 'billing', '--bootstrap', bootstrap, ...flags]);
     expect(refused).toMatchObject({ exitCode: 1, stdout: '' });
-    expect(refused.stderr).toContain('billing has members');
+    expect(refused.stderr).toContain('billing has active members');
   }
   expect(await client.fetchOffsets('billing', [{ topic: 'orders', partition: 1 }])).toHaveLength(1);
   await consumer.close();

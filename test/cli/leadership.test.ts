@@ -51,8 +51,8 @@ const DOCUMENT = {
 const ROW = '2023-11-14T22:13:20.123Z\torders/0\tn1\tn2\t4\tconnection lost\t3.1\t6.0\t5.1\t14.2\t\\N\t\\N\n';
 
 const SENTENCE =
-  '2023-11-14T22:13:20.123Z  orders/0: n1 -> n2, term 4, 14.2 ms: the connection to n1 broke, ' +
-  'noticed after 3.1 ms; elected 6.0 ms later; first commit 5.1 ms later\n';
+  '2023-11-14T22:13:20.123Z  orders/0: n1 -> n2, term 4, 14.2 ms: the connection to n1 was lost, ' +
+  'detected after 3.1 ms; elected 6.0 ms later; first commit 5.1 ms later\n';
 
 describe('failovers', () => {
   const script = { listFailovers: () => ({ failovers: [REQUESTED, change(7)] }) };
@@ -79,8 +79,8 @@ describe('failovers', () => {
   it('with --details says a sentence about each, into a pipe too', async () => {
     const { stdout } = await cli(script, ['failovers', '--details']);
     expect(stdout).toBe(
-      '2023-11-14T22:13:20.123Z  orders/0: n2 -> n1, term 5, writes refused for 9.8 ms: somebody asked for it; ' +
-        `elected 4.0 ms after the order; first commit 3.3 ms later; first write acknowledged 1.0 ms later\n${SENTENCE}`,
+      '2023-11-14T22:13:20.123Z  orders/0: n2 -> n1, term 5, writes blocked for 9.8 ms: a client requested the leader change; ' +
+        `elected 4.0 ms after the transfer request; first commit 3.3 ms later; first write acknowledged 1.0 ms later\n${SENTENCE}`,
     );
   });
 
@@ -113,7 +113,7 @@ describe('failovers', () => {
     const { stdout } = await cli({ listFailovers: () => ({ failovers: [] }) }, ['failovers'], {
       isTty: true,
     });
-    expect(stdout).toBe('No failovers are on record.\n');
+    expect(stdout).toBe('No failovers have been recorded.\n');
   });
 
   it('shows a cause of a newer broker as it is', async () => {
@@ -150,11 +150,11 @@ describe('explain', () => {
         'orders/0: n2 leads in term 4; n1 is preferred and lags.',
         '',
         'Replicas, in order of preference:',
-        '  n1   preferred; lags: lacks 1 entry; lost the lead a short while ago, left alone for 500.0 ms more',
-        '  n2   leads',
-        '  n10  could take over; lacks nothing',
+        '  n1   preferred; lagging by 1 entry; recently lost leadership, cool-down ends in 500.0 ms',
+        '  n2   leader',
+        '  n10  eligible to lead; caught up',
         '',
-        'How it came about, the newest first:',
+        'Leader changes, newest first:',
         `  ${SENTENCE}`,
       ].join('\n'),
     );
@@ -214,7 +214,7 @@ describe('watch', () => {
   it('prints a line for each change, and again when its first write is known', async () => {
     const { exitCode, stdout, stderr } = await cli(script, ['watch', '--count', '2']);
     expect(stdout).toBe(`7\t${ROW}7\t${written}8\t${ROW}`);
-    expect([exitCode, stderr]).toEqual([EXIT_CODE.done, 'watching, after sequence 6\n']);
+    expect([exitCode, stderr]).toEqual([EXIT_CODE.done, 'watching for changes after sequence 6\n']);
   });
 
   it('prints sentences for people', async () => {
@@ -277,12 +277,12 @@ describe('watch', () => {
     ]);
     expect(exitCode).toBe(EXIT_CODE.failed);
     expect(stderr).toContain('HISTORY_TRIMMED');
-    expect(stderr).toContain('Watch on behind the position that the message names');
+    expect(stderr).toContain('Restart the watch after the sequence number in this error');
   });
 
   it.each([
-    [7, 'the newest change so far is 7'],
-    [0, 'there is no change yet'],
+    [7, 'the latest change has sequence 7'],
+    [0, 'no changes have been recorded yet'],
   ])('says so when it waits for what is far ahead of the newest change, %i', async (newest, text) => {
     const { stderr } = await cli(
       {
@@ -293,7 +293,9 @@ describe('watch', () => {
       },
       ['watch', '--after', '100', '--count', '1'],
     );
-    expect(stderr).toBe(`watching, after sequence 100: ${text}, and nothing is shown until 101\n`);
+    expect(stderr).toBe(
+      `watching for changes after sequence 100: ${text}, so nothing will be shown before sequence 101\n`,
+    );
   });
 
   it('is no longer about where it begins at the newest change', async () => {
@@ -302,6 +304,6 @@ describe('watch', () => {
       yield changed(8);
     };
     const { stderr } = await cli({ watchLeadership }, ['watch', '--after', '7', '--count', '1']);
-    expect(stderr).toBe('watching, after sequence 7\n');
+    expect(stderr).toBe('watching for changes after sequence 7\n');
   });
 });

@@ -80,9 +80,9 @@ describe('a cluster that cannot be reached', () => {
     const address = await refusedAddress();
     const args = ['metadata', '--bootstrap', address, '--timeout-ms', '2200'];
     const { exitCode, stderr } = await run(args);
-    const lines = stderr.split('\n').filter((line) => line.includes('waiting'));
+    const lines = stderr.split('\n').filter((line) => line.includes('still retrying'));
     expect(lines).toEqual([
-      expect.stringMatching(/in vain for 1\.\d s so far: CONNECTION_FAILED: .*127\.0\.0\.1:/),
+      expect.stringMatching(/still retrying after 1\.\d s: CONNECTION_FAILED: .*127\.0\.0\.1:/),
     ]);
     expect([exitCode, stderr.includes(address)]).toEqual([EXIT_CODE.failed, true]);
   });
@@ -154,7 +154,7 @@ describe('failover', () => {
       '{"new_leader":"n3","new_term":4,"failover_ms":0,"outcome":"WOULD_MOVE","timeline":null}\n',
     );
     expect((await run(args, { isTty: true })).stdout).toBe(
-      'Dry run: n3 would lead orders/0, in a newer term than the present one, 4. Nothing was moved.\n',
+      'Dry run: n3 would become the leader of orders/0 (current term: 4). Nothing was changed.\n',
     );
   });
 });

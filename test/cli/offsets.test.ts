@@ -116,7 +116,9 @@ describe('offsets reset', () => {
   it('gives no generation to a group that counts none, and says what that means', async () => {
     const { stdout, stderr, commits } = await offsets([{ offset: 20 }], ...reset, '40', '--partition', '0');
     expect(stdout).toBe('t\t0\t20\t40\t\\N\n');
-    expect(stderr).toContain('g counts no generations in t: stop its members first');
+    expect(stderr).toContain(
+      'g commits to t without generations and cannot be fenced: stop its consumers first',
+    );
     expect(commits).toMatchObject([{ group: 'g', claim: false, offsets: [{ partition: 0, offset: 40 }] }]);
     expect(commits[0]?.generation).toBeUndefined();
   });
@@ -145,7 +147,7 @@ describe('offsets reset', () => {
   it.each(['9', '51'])('refuses %s, where nobody can read on, before it sets anything', async (to) => {
     const { exitCode, stderr, commits } = await offsets([], ...reset, to);
     expect([exitCode, commits]).toEqual([EXIT_CODE.failed, []]);
-    expect(stderr).toContain(`OFFSET_OUT_OF_RANGE: offset ${to} of t/0 is not in [10, 50]`);
+    expect(stderr).toContain(`OFFSET_OUT_OF_RANGE: offset ${to} of t/0 is outside the range [10, 50]`);
   });
 
   it('fails for a partition that is not there', async () => {

@@ -74,7 +74,7 @@ describe('produce', () => {
     const flags = ['-K', ':', '-H', 'source=a=b', '-H', 'empty', '-p', '0'];
     expect(await cli(['produce', 'orders', file, ...flags])).toMatchObject({
       exitCode: EXIT_CODE.done,
-      stderr: 'the input was read as UTF-16\n2 records (6 bytes) appended\n',
+      stderr: 'converting the input from UTF-16\n2 records (6 bytes) appended\n',
     });
     expect(logs[0]?.map(({ key, value }) => [text(key), text(value)])).toEqual([
       ['k1', 'a'],
@@ -96,7 +96,7 @@ describe('produce', () => {
     const { cli } = await startLog(1);
     const typed = { stdin: input('one\n'), isStdinTty: true };
     expect((await cli(['produce', 'orders', '-p', '0'], typed)).stderr).toBe(
-      'One record a line; Ctrl-D ends the input.\n1 record (3 bytes) appended\n',
+      'Enter one record per line. Press Ctrl-D to finish.\n1 record (3 bytes) appended\n',
     );
   });
 
@@ -131,7 +131,7 @@ describe('produce', () => {
     expect(first).toBeGreaterThan(0);
     expect([exitCode, stdout]).toEqual([EXIT_CODE.failed, `0\t${first}\t0\t${first - 1}\t1\n`]);
     expect(stderr).toContain(`${first} records (`);
-    expect(stderr).toContain(`appended, ${11_000 - first} of unknown outcome, 1 not appended\n`);
+    expect(stderr).toContain(`appended, ${11_000 - first} with unknown outcome, 1 not appended\n`);
     expect(stderr).toMatch(/bellwether: (COMMIT_TIMEOUT|INVALID_REQUEST): /);
   });
 

@@ -98,7 +98,7 @@ describe('topic and metadata', () => {
     }
     const asJson = JSON.parse((await alter('cleanup_policy=compact', '--output', 'json')).stdout) as unknown;
     expect(asJson).toMatchObject({ config: [{ name: 'cleanup_policy', value: 'compact' }] });
-    const wrong = { 'cleanup_policy=keep': 'compact,delete', 'retention_ms=compact': 'whole number' };
+    const wrong = { 'cleanup_policy=keep': 'compact,delete', 'retention_ms=compact': 'must be an integer' };
     for (const [text, said] of Object.entries(wrong)) {
       const refused = await alter(text);
       expect(refused.exitCode).toBe(EXIT_CODE.usage);

@@ -12,11 +12,11 @@ import { startBroker, startClient } from '../client/harness.js';
 
 const REMOVED = {
   how: 'exit code 1',
-  said: 'CLUSTER_MISMATCH: most peers refuse broker n1: broker n1 was removed from the cluster; to have it back',
+  said: 'CLUSTER_MISMATCH: a majority of peers rejected broker n1: broker n1 was removed from the cluster; to add it back',
 };
 const WIPED = {
   how: 'exit code 1',
-  said: 'CLUSTER_MISMATCH: most peers refuse broker n1: broker n1 came back with another disk',
+  said: 'CLUSTER_MISMATCH: a majority of peers rejected broker n1: broker n1 was restarted with a different data directory',
 };
 
 function local(number: number, isFurther = false): LocalBroker {
@@ -76,7 +76,7 @@ describe('the report', () => {
       topics: [ORDERS],
     };
     const [absent, leaderless] = notices(state({ metadata, members: [{ id: 'n4', peerAddress: 'p4:1' }] }));
-    expect(absent).toContain('n4 is a member and does not run: start it with\n');
+    expect(absent).toContain('n4 is a cluster member but is not running. Start it with:\n');
     expect(absent).toContain(
       'serve --join --id n4 --listen hn4:1 --peer-listen p4:1 --peers n2=127.0.0.1:7102,n3=127.0.0.1:7103 ',
     );
@@ -91,9 +91,9 @@ describe('the report', () => {
       notices(
         state({ cluster, ends, metadata: { ...state({}).metadata, brokers: brokers(alive, dead) } }),
       ).join();
-    expect(seen(['n2', 'n3'], ['n4'])).toContain(`does not run (${taken.said})`);
-    expect(seen(['n2', 'n3', 'n4'], [])).toBe('n4 runs already, started by somebody else.');
-    expect(seen(['n2', 'n3'], [])).toBe(`n4 is no member and was not started: ${taken.said}`);
+    expect(seen(['n2', 'n3'], ['n4'])).toContain(`is not running (${taken.said})`);
+    expect(seen(['n2', 'n3', 'n4'], [])).toBe('n4 is already running in another process.');
+    expect(seen(['n2', 'n3'], [])).toBe(`n4 is not a cluster member and did not start: ${taken.said}`);
     const waiting = { ...SILENT, brokers: [N2, N3, N4], running: [N2, N3, N4], waiting: new Set(['n4']) };
     expect(notices(state({ cluster: waiting })).join()).toContain('broker add n4=127.0.0.1:7104');
   });
@@ -101,13 +101,13 @@ describe('the report', () => {
   it('gives no advice to start a removed broker again, and claims nothing of a quorum', () => {
     expect(lossText(N1, REMOVED, [N2, N3])).toBe('n1 was removed from the cluster and has ended.');
     const killed = lossText(N1, { how: 'SIGKILL', said: undefined }, [N2]);
-    expect(killed).toContain('Broker n1 ended (SIGKILL); still running of those started here: n2.');
+    expect(killed).toContain('Broker n1 ended (SIGKILL). Local brokers still running: n2.');
     expect(killed).toContain('serve --id n1');
     expect(killed).not.toContain('quorum');
   });
 
   it('speaks at the end of the brokers that it started, not of the cluster, which may run on', () => {
-    expect(noneLeft().message).toBe('none of the brokers that this command started is left');
+    expect(noneLeft().message).toBe('all brokers started by this command have exited');
   });
 
   it('tells a broker that was removed from one that lost its disk', () => {
@@ -115,7 +115,7 @@ describe('the report', () => {
       metadata: { refusal: 'REMOVED' },
     });
     const inOrder = { how: 'exit code 0', said: removedText(error) };
-    expect(inOrder.said).toBe('broker n1 was removed from the cluster; to have it back');
+    expect(inOrder.said).toBe('broker n1 was removed from the cluster; to add it back');
     expect([REMOVED, inOrder, WIPED].map(saysNoMember)).toEqual([true, true, false]);
     expect(removedText(new BellwetherError('CLUSTER_MISMATCH', WIPED.said))).toBeUndefined();
   });

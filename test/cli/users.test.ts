@@ -34,10 +34,12 @@ it('a user is added, gets a token and rights, uses them, and loses them', async 
   const created = await as('root', 'token', 'create', 'billing');
   expect(created.stdout).toMatch(/^bwt_[\w-]{43}\n$/);
   await writeFile(join(folder, 'billing'), created.stdout);
-  const id = /token (\w+) of billing/.exec(created.stderr)?.[1] ?? '';
+  const id = /token (\w+) for user billing/.exec(created.stderr)?.[1] ?? '';
 
   const refused = await as('billing', 'fetch', 'orders', '0');
-  expect(refused.stderr).toContain('PERMISSION_DENIED: user billing lacks the right "read" on topic orders');
+  expect(refused.stderr).toContain(
+    'PERMISSION_DENIED: user billing does not have the "read" permission on topic orders',
+  );
   expect((await as('root', 'grant', 'billing', 'read', 'orders', 'pay*')).stdout).toBe(
     'billing\tread\torders\nbilling\tread\tpay*\n',
   );
@@ -58,11 +60,11 @@ it('a user is added, gets a token and rights, uses them, and loses them', async 
 it.each([
   [['grant', 'root', 'monitor', 'orders'], 'must be empty'],
   [['grant', 'root', 'read'], 'grants.name: must not be empty'],
-  [['grant', 'root', 'read', 'a*b'], 'may have a "*" at its end only'],
+  [['grant', 'root', 'read', 'a*b'], 'may contain "*" only as the last character'],
   [['grant', 'nobody', 'admin'], 'USER_NOT_FOUND'],
-  [['user', 'add', 'a b'], 'user: must have'],
+  [['user', 'add', 'a b'], 'user: must be 1 to 64 characters'],
   [['user', 'add', 'slow', '--bytes-per-second', '1'], 'bytes_per_second'],
-  [['token', 'create', 'anonymous'], 'shows no token'],
+  [['token', 'create', 'anonymous'], 'cannot have tokens'],
 ])('%j is refused, and says why', async (args, text) => {
   expect((await as('root', ...args)).stderr).toContain(text);
 });

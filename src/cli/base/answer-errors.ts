@@ -1,20 +1,20 @@
-/** Said when brokers were asked for their health and not all serve: the command worked, and the answer is no. */
+/** Thrown by `health` if at least one broker is not serving, so that the command exits with code 1. */
 
 export class UnhealthyError extends Error {
   constructor(brokers: readonly string[], all: number) {
     super(
       all === 0
-        ? 'the broker that answers knows no broker of the cluster yet'
+        ? 'the broker that responded has no cluster metadata yet'
         : `${brokers.length} of ${all} brokers not serving: ${brokers.join(', ')}`,
     );
     this.name = 'UnhealthyError';
   }
 }
 
-/** The command has failed, and has said why. */
+/** Thrown by a command that has already reported its failure. Sets exit code 1 without printing another message. */
 export class ToldError extends Error {}
 
-/** Said when verify has found that a promise was broken: the command worked, and that is its answer. */
+/** Thrown by `verify` if it found anomalies or could not read a log back, so that the command exits with code 1. */
 export class AnomalyError extends Error {
   constructor(anomalies: number, unreadable: readonly string[]) {
     const broken = anomalies === 0 ? [] : [`${anomalies} anomalies`];

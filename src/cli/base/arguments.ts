@@ -1,27 +1,30 @@
-/** Parsers of command-line values. Each throws commander's error, which then names the flag. */
+/**
+ * Parsers for command-line values. Each throws `InvalidArgumentError`, which Commander reports with the flag's
+ * name.
+ */
 import { InvalidArgumentError } from 'commander';
 import { TOPIC_CONFIG_NAMES } from '../../client/index.js';
 import type { OutgoingHeader, TopicConfig, TopicConfigName } from '../../client/index.js';
 import { choiceOf, TOPIC_CHOICES } from '../../cluster/topic-config.js';
 import { addressProblem, bootstrapBrokers, isBrokerName } from '../../base/config.js';
 
-/** Parses a whole number from `min` to `max`, both inclusive. */
+/** Returns a parser for an integer from `min` to `max`, both inclusive. */
 export function integer(min: number, max: number): (text: string) => number {
   return (text) => {
     const value = /^\d{1,15}$/.test(text) ? Number(text) : Number.NaN;
     if (value >= min && value <= max) return value;
-    throw new InvalidArgumentError(`It must be a whole number from ${min} to ${max}.`);
+    throw new InvalidArgumentError(`It must be an integer from ${min} to ${max}.`);
   };
 }
 
-/** A moment, by the timestamps of records. */
+/** A position in a partition, specified as a record timestamp. */
 export interface Moment {
   readonly timestampMs: number;
 }
 
 /**
- * Parses `@` and a time: milliseconds since the Unix epoch, or an ISO 8601 time with its zone, or a date, which
- * begins at midnight UTC. Undefined for a text without an `@`.
+ * Parses `@TIME`, where TIME is milliseconds since the Unix epoch, an ISO 8601 time with a time zone, or a date
+ * (midnight UTC). Returns undefined if the text does not start with `@`.
  */
 export function moment(text: string): Moment | undefined {
   if (!text.startsWith('@')) return undefined;
@@ -30,23 +33,23 @@ export function moment(text: string): Moment | undefined {
   const timestampMs = /^\d{1,15}$/.test(time) ? Number(time) : isIso ? Date.parse(time) : Number.NaN;
   if (timestampMs >= 0) return { timestampMs };
   throw new InvalidArgumentError(
-    'After "@" it must be milliseconds since 1970, or a time such as 2026-01-31T08:00:00Z.',
+    '"@" must be followed by milliseconds since the Unix epoch or a time such as 2026-01-31T08:00:00Z.',
   );
 }
 
-/** Parses an offset, a time as `moment`, or the word for where a partition begins or ends. */
+/** Parses an offset, `earliest`, `latest` or `@TIME`. */
 export function offsetOrMoment(text: string): number | 'earliest' | 'latest' | Moment {
   const time = moment(text);
   if (time !== undefined) return time;
   if (text === 'earliest' || text === 'latest' || /^\d{1,15}$/.test(text)) return offsetOrPosition(text);
-  throw new InvalidArgumentError('It must be a whole number, "earliest", "latest", or "@" and a time.');
+  throw new InvalidArgumentError('It must be an offset, "earliest", "latest" or @TIME.');
 }
 
-/** Parses an offset, or the word for where a partition begins or ends. */
+/** Parses an offset, `earliest` or `latest`. */
 export function offsetOrPosition(text: string): number | 'earliest' | 'latest' {
   if (text === 'earliest' || text === 'latest') return text;
   if (/^\d{1,15}$/.test(text)) return Number(text);
-  throw new InvalidArgumentError('It must be a whole number, "earliest" or "latest".');
+  throw new InvalidArgumentError('It must be an offset, "earliest" or "latest".');
 }
 
 /** Parses `HOST:PORT,HOST:PORT,...`. */
@@ -58,7 +61,9 @@ export function addresses(text: string): readonly string[] {
   });
 }
 
-/** Parses `NAME=VALUE`, once for each time that the flag is given. Without a value the header is null. */
+/**
+ * Parses one `NAME=VALUE` record header and appends it to the earlier ones. A name without `=` gets a null value.
+ */
 export function headers(text: string, before: readonly OutgoingHeader[] = []): readonly OutgoingHeader[] {
   const at = text.indexOf('=');
   const key = at === -1 ? text : text.slice(0, at);
@@ -66,7 +71,7 @@ export function headers(text: string, before: readonly OutgoingHeader[] = []): r
   return [...before, { key, value: at === -1 ? null : text.slice(at + 1) }];
 }
 
-/** A broker and where the other brokers reach it. */
+/** A broker ID and the address of the broker's inter-broker listener. */
 export interface NamedAddress {
   readonly id: string;
   readonly address: string;
@@ -81,16 +86,17 @@ export function namedAddress(text: string): NamedAddress {
   return { id, address };
 }
 
-/** Parses `ID,ID,...`, none of them twice. */
+/** Parses a comma-separated list of distinct broker IDs. */
 export function brokerNames(text: string): readonly string[] {
   const names = text.split(',').map((name) => name.trim());
   const wrong = names.find((name) => !isBrokerName(name));
-  if (wrong !== undefined) throw new InvalidArgumentError(`"${wrong}" is no name of a broker.`);
-  if (new Set(names).size < names.length) throw new InvalidArgumentError('It must not name a broker twice.');
+  if (wrong !== undefined) throw new InvalidArgumentError(`"${wrong}" is not a valid broker ID.`);
+  if (new Set(names).size < names.length)
+    throw new InvalidArgumentError('It must not contain duplicate broker IDs.');
   return names;
 }
 
-/** Parses `NAME=VALUE` of a topic's configuration, one of several; later ones take the place of earlier. */
+/** Parses one `NAME=VALUE` topic config and merges it into the earlier ones. The last value for a name wins. */
 export function configEntries(text: string, before: TopicConfig | undefined): TopicConfig {
   const [, key, value] = /^([^=]+)=([^=]+)$/.exec(text) ?? [];
   if (key === undefined || value === undefined) {
@@ -104,11 +110,11 @@ function configValue(name: TopicConfigName, text: string): number {
   if (/^-?\d{1,16}$/.test(text)) return Number(text);
   const value = choiceOf(name, text);
   if (value !== undefined) return value;
-  const allowed = TOPIC_CHOICES[name]?.join(' or ') ?? 'a whole number';
+  const allowed = TOPIC_CHOICES[name]?.join(' or ') ?? 'an integer';
   throw new InvalidArgumentError(`The value of ${name} must be ${allowed}.`);
 }
 
-/** Parses a name of a topic's configuration, one of several. */
+/** Parses one topic config name and appends it to the earlier ones. */
 export function configNames(
   text: string,
   before: readonly TopicConfigName[] = [],
@@ -120,10 +126,12 @@ function configName(text: string): TopicConfigName {
   const name = text.replaceAll('.', '_');
   const known = TOPIC_CONFIG_NAMES.find((each) => each === name);
   if (known !== undefined) return known;
-  throw new InvalidArgumentError(`"${text}" is none of ${TOPIC_CONFIG_NAMES.join(', ')}.`);
+  throw new InvalidArgumentError(
+    `"${text}" is not a topic config. Valid names: ${TOPIC_CONFIG_NAMES.join(', ')}.`,
+  );
 }
 
-/** Parses a text of at least one character. */
+/** Parses a non-empty string. */
 export function nonEmpty(text: string): string {
   if (text !== '') return text;
   throw new InvalidArgumentError('It must not be empty.');
@@ -131,12 +139,17 @@ export function nonEmpty(text: string): string {
 
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000 };
 
-/** Parses a time such as `500ms`, `3s` or `2m`, from `minMs` to `maxMs`, both inclusive, as milliseconds. */
+/**
+ * Returns a parser that converts a duration such as `500ms`, `3s` or `2m` to milliseconds. Both bounds are
+ * inclusive.
+ */
 export function durationMs(minMs: number, maxMs: number): (text: string) => number {
   return (text) => {
     const [, count = '', unit = ''] = /^(\d{1,9})(ms|s|m)$/.exec(text) ?? [];
     const value = Number(count) * (UNIT_MS[unit] ?? Number.NaN);
     if (value >= minMs && value <= maxMs) return value;
-    throw new InvalidArgumentError(`It must be a time such as 3s or 500ms, from ${minMs} ms to ${maxMs} ms.`);
+    throw new InvalidArgumentError(
+      `It must be a duration such as 3s or 500ms, from ${minMs} ms to ${maxMs} ms.`,
+    );
   };
 }

@@ -1,4 +1,4 @@
-/** What every command that talks to a cluster shares: its flags, and a client that is closed again. */
+/** Common flags and client setup for all commands that connect to a cluster. */
 import { readFile } from 'node:fs/promises';
 import { Option } from 'commander';
 import type { Command } from 'commander';
@@ -13,10 +13,10 @@ import type { Format, Report } from './output.js';
 const TIMEOUT_DEFAULT_MS = 10_000;
 const TIMEOUT_MAX_MS = 3_600_000;
 
-/** After this time without success, in milliseconds, a command says what it waits for. */
+/** Time in milliseconds that a request is retried before the command prints a notice on stderr. */
 const WAIT_TOLD_MS = 1_000;
 
-/** The flags that every such command takes, as commander gives them. */
+/** The common client flags, as parsed by Commander. */
 interface ClientFlags {
   readonly bootstrap?: readonly string[];
   readonly timeoutMs?: number;
@@ -25,41 +25,45 @@ interface ClientFlags {
   readonly tlsCa?: string;
   readonly tlsCert?: string;
   readonly tlsKey?: string;
-  /** Of the commands that have it. */
+  /** Whether `--quiet` was given. Only some commands define this flag. */
   readonly quiet?: true;
 }
 
-/** A command at work. */
+/** The client, streams and output settings of a running command. */
 export interface Context {
   readonly io: CliIo;
   readonly client: BellwetherClient;
-  /** Bound of each call in milliseconds, retries included. */
+  /** Timeout of each request in milliseconds, including retries. */
   readonly timeoutMs: number;
   readonly format: Format;
   readonly print: (report: Report) => Promise<void>;
 }
 
-/** Adds the shared flags. They may stand before the command's name or after it. */
+/** Adds the common client flags, which are accepted before or after the command name. */
 export function withClientFlags(command: Command): Command {
   return command
     .option(
       '--bootstrap <host:port,...>',
-      `brokers to ask first (env BELLWETHER_BOOTSTRAP, default ${DEFAULT_BOOTSTRAP})`,
+      `bootstrap brokers (env BELLWETHER_BOOTSTRAP, default ${DEFAULT_BOOTSTRAP})`,
       addresses,
     )
     .option(
       '--timeout-ms <ms>',
-      `bound of each call, retries included: 1 to ${TIMEOUT_MAX_MS} (default ${TIMEOUT_DEFAULT_MS})`,
+      `request timeout, including retries: 1 to ${TIMEOUT_MAX_MS} (default ${TIMEOUT_DEFAULT_MS})`,
       integer(1, TIMEOUT_MAX_MS),
     )
-    .option('--tls-ca <file>', 'the CA of brokers that speak TLS (env BELLWETHER_TLS_CA)', nonEmpty)
-    .option('--tls-cert <file>', 'certificate that says who you are (env BELLWETHER_TLS_CERT)', nonEmpty)
-    .option('--tls-key <file>', 'key of that certificate (env BELLWETHER_TLS_KEY)', nonEmpty)
-    .option('--token-file <path>', 'file with the token of the user who calls (env BELLWETHER_TOKEN_FILE)')
-    .addOption(new Option('--output <format>', 'form of the data (default table)').choices(FORMATS));
+    .option(
+      '--tls-ca <file>',
+      'CA certificate for verifying brokers over TLS (env BELLWETHER_TLS_CA)',
+      nonEmpty,
+    )
+    .option('--tls-cert <file>', 'client certificate for mutual TLS (env BELLWETHER_TLS_CERT)', nonEmpty)
+    .option('--tls-key <file>', 'private key of the client certificate (env BELLWETHER_TLS_KEY)', nonEmpty)
+    .option('--token-file <path>', 'file that contains an authentication token (env BELLWETHER_TOKEN_FILE)')
+    .addOption(new Option('--output <format>', 'output format (default table)').choices(FORMATS));
 }
 
-/** Runs `work` with a client for the flags of `command`, and closes the client however it ends. */
+/** Runs `work` with a client configured from the flags of `command`, and closes the client even if `work` fails. */
 export async function withClient(
   io: CliIo,
   command: Command,
@@ -80,19 +84,22 @@ export async function withClient(
   }
 }
 
-/** Says once what has been in vain for a while: a cluster that is away is not waited for in silence. */
+/**
+ * Returns a retry listener that prints one notice when a request has been retried for `RETRY_NOTICE_MS`, so that
+ * the command does not appear to hang.
+ */
 function waitTold(err: CliOutput): RetryListener {
   let isTold = false;
   return ({ reason, message }, elapsedMs) => {
     if (isTold || elapsedMs < WAIT_TOLD_MS) return;
     isTold = true;
-    const text = `bellwether: waiting, in vain for ${(elapsedMs / 1000).toFixed(1)} s so far: ${reason}: ${message}\n`;
-    // A terminal may show a status line, which this takes the place of.
+    const text = `bellwether: still retrying after ${(elapsedMs / 1000).toFixed(1)} s: ${reason}: ${message}\n`;
+    // On a terminal, erase the status line before printing the notice.
     void err.write(err.isTty ? `\r\u001b[K${text}` : text).catch(() => undefined);
   };
 }
 
-/** Where a command finds the cluster, and as whom it calls. */
+/** Returns the bootstrap brokers, TLS files and token from the command's flags or the environment. */
 export async function clusterOf(
   io: CliIo,
   command: Command,
@@ -106,17 +113,19 @@ export async function clusterOf(
     return { ...cluster, token: (await readFile(path, 'utf8')).trim() };
   } catch (error) {
     return command.error(
-      `error: cannot read the token: ${error instanceof Error ? error.message : String(error)}`,
+      `error: cannot read the token file: ${error instanceof Error ? error.message : String(error)}`,
     );
   }
 }
 
-/** How a command that makes its own clients prints. */
+/** Returns the `--output` format, for commands that do not use `withClient`. */
 export function formatOf(command: Command): Format {
   return mergedFlags(command).output ?? 'table';
 }
 
-/** What `connect` needs for TLS, by the flags, else by the environment; nothing where neither names a file. */
+/**
+ * Returns the TLS options from the flags, falling back to the environment. The result is empty if no file is set.
+ */
 function securityOf({ env }: CliIo, command: Command): Pick<ConnectOptions, 'tls'> {
   const { tlsCa, tlsCert, tlsKey } = mergedFlags(command);
   const files = {
@@ -128,12 +137,12 @@ function securityOf({ env }: CliIo, command: Command): Pick<ConnectOptions, 'tls
   return given.length === 0 ? {} : { tls: Object.fromEntries(given) };
 }
 
-/** True when --bootstrap was said, before the command or behind it; the environment does not count. */
+/** Returns whether `--bootstrap` was given before or after the command name. Ignores BELLWETHER_BOOTSTRAP. */
 export function saysBootstrap(command: Command): boolean {
   return mergedFlags(command).bootstrap !== undefined;
 }
 
-/** Flags of the program, overridden by those of the command itself. */
+/** Merges the flags of a command and its parent commands. The innermost command takes precedence. */
 function mergedFlags(command: Command): ClientFlags {
   let flags: ClientFlags = {};
   for (let at: Command | null = command; at !== null; at = at.parent) {
@@ -142,7 +151,11 @@ function mergedFlags(command: Command): ClientFlags {
   return flags;
 }
 
-/** @throws CommanderError that names the variable when it is not a list of HOST:PORT. */
+/**
+ * Returns the brokers in BELLWETHER_BOOTSTRAP, or the default bootstrap brokers if the variable is not set.
+ *
+ * @throws CommanderError if the variable is not a list of HOST:PORT addresses.
+ */
 function bootstrapOfEnvironment(io: CliIo, command: Command): readonly string[] {
   const brokers = bootstrapBrokers(undefined, io.env);
   const problem = brokers.map(addressProblem).find((text) => text !== undefined);

@@ -1,39 +1,43 @@
-/** What a command talks to: standard streams and the environment, so that tests can stand in for them. */
+/** Abstracts the standard streams and the environment so that tests can replace them. */
 
-/** A stream for text, or bytes as they are. */
+/** An output stream that accepts text or raw bytes. */
 export interface CliOutput {
-  /** True when a person looks at it. */
+  /** Whether the stream is a terminal. */
   readonly isTty: boolean;
-  /** Width of the terminal in characters; undefined where there is none, or it does not say. */
+  /** Terminal width in characters. Undefined if the stream is not a terminal or its width is unknown. */
   readonly columns?: number | undefined;
-  /** Resolves once it is handed on. @throws OutputClosedError when nobody reads any more. */
+  /**
+   * Writes to the stream and resolves when the data has been flushed.
+   *
+   * @throws OutputClosedError if the reader has closed the pipe.
+   */
   write(text: string | Uint8Array): Promise<void>;
 }
 
-/** The world as a command sees it. */
+/** The standard streams and environment variables available to a command. */
 export interface CliIo {
   readonly stdin: AsyncIterable<Uint8Array>;
-  /** True when a person types it. */
+  /** Whether stdin is a terminal. */
   readonly isStdinTty?: boolean;
-  /** Reads no more of stdin, which would keep the process from ending while it is open. */
+  /** Closes stdin. An open stdin would prevent the process from exiting. */
   readonly closeStdin: () => void;
-  /** Data only. */
+  /** Stream for the command's results. Diagnostics go to `stderr`. */
   readonly stdout: CliOutput;
-  /** Logs and errors. */
+  /** Stream for logs and errors. */
   readonly stderr: CliOutput;
-  /** Handed on to src/base/config.ts and broker-settings.ts, which alone know what is in it. */
+  /** Environment variables. */
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
-/** The reader of an output is gone, as `head` after its last line: no fault of anybody's. */
+/** Thrown when the reader closes the output pipe (EPIPE), as `head` does. The command then exits with code 0. */
 export class OutputClosedError extends Error {
   constructor() {
-    super('the reader of the output is gone');
+    super('the output pipe was closed');
     this.name = 'OutputClosedError';
   }
 }
 
-/** The streams and the environment of this process. */
+/** Returns the standard streams and environment of this process. */
 export function processIo(): CliIo {
   return {
     stdin: process.stdin,
@@ -46,7 +50,7 @@ export function processIo(): CliIo {
 }
 
 function outputOf(stream: NodeJS.WriteStream): CliOutput {
-  stream.on('error', () => undefined); // Every write reports its own failure.
+  stream.on('error', () => undefined); // Errors are reported through each write's callback.
   return {
     isTty: stream.isTTY,
     get columns() {

@@ -1,45 +1,45 @@
-/** How commands print: data as a table or as JSON on stdout, errors on stderr. */
+/** Prints command results to stdout as a table or as JSON, and errors to stderr. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { AnomalyError, ToldError, UnhealthyError } from './answer-errors.js';
 import type { CliOutput } from './io.js';
 import { UnfinishedError } from './progress.js';
 import { drawn } from './table.js';
 
-/** What `--output` allows. */
+/** Valid values of `--output`. */
 export const FORMATS = ['table', 'json'] as const;
 export type Format = (typeof FORMATS)[number];
 
-/** One value of a table. Undefined is "none". */
+/** The value of a table cell. Undefined represents a missing value. */
 export type Cell = string | number | boolean | readonly string[] | undefined;
 
-/** One table. */
+/** One table in a command's output. */
 export interface Section {
-  /** What a row is, such as "broker". */
+  /** Row type, such as "broker". Prefixes each tab-separated line if the report has several sections. */
   readonly name: string;
   readonly head: readonly string[];
   readonly rows: readonly (readonly Cell[])[];
 }
 
-/** The data of one command in both forms. */
+/** A command's result, as both a JSON document and tables. */
 export interface Report {
-  /** Keys in snake_case, as in the protocol. */
+  /** The document for `--output json`. Keys are in snake case, like the fields in the .proto files. */
   readonly document: unknown;
   readonly sections: readonly Section[];
-  /** What a terminal shows instead of the drawn sections. */
+  /** Human-readable text that replaces the tables when stdout is a terminal. */
   readonly prose?: string | undefined;
 }
 
-/** A value that is absent, in tab-separated text (PostgreSQL's COPY format). */
+/** Placeholder for a missing value in tab-separated output, as in PostgreSQL's COPY format. */
 const NULL_TEXT = '\\N';
 
-/** A value that is absent, in a drawn table. */
+/** Placeholder for a missing value in a terminal table. */
 const NULL_DRAWN = '-';
 
 const ESCAPES: Readonly<Record<string, string>> = { '\\': '\\\\', '\t': '\\t', '\n': '\\n', '\r': '\\r' };
 
 /**
- * Prints `report`: one JSON document, or for people a drawn table, or for pipes tab-separated lines
- * without a head. With several sections a line begins with the name of its section.
+ * Prints `report` as one JSON document, as tables on a terminal, or as tab-separated lines without a header in a
+ * pipe. If the report has several sections, each tab-separated line starts with its section's name.
  */
 export async function print(out: CliOutput, format: Format, report: Report): Promise<void> {
   const { document, sections, prose } = report;
@@ -59,23 +59,28 @@ export async function print(out: CliOutput, format: Format, report: Report): Pro
   return out.write(lines.join(''));
 }
 
-/** One line of tab-separated values, its end included. Tabs and line ends in values are escaped. */
+/**
+ * Formats a row as a tab-separated line with a trailing newline. Escapes backslashes, tabs and line breaks in
+ * values.
+ */
 export function tabSeparated(row: readonly Cell[]): string {
   return `${row.map((cell) => cellText(cell, NULL_TEXT)).join('\t')}\n`;
 }
 
-/** Bytes for JSON: text where they are UTF-8, else `{"base64": ...}`; null for none. */
+/**
+ * Converts bytes to a JSON value: a string for valid UTF-8, `{"base64": ...}` for other bytes, or null if absent.
+ */
 export function jsonBytes(bytes: Uint8Array | undefined): string | { readonly base64: string } | null {
   if (bytes === undefined) return null;
   return utf8(bytes) ?? { base64: Buffer.from(bytes).toString('base64') };
 }
 
-/** Bytes for people: text, with U+FFFD for what is no UTF-8. */
+/** Decodes bytes as UTF-8 for display, replacing invalid sequences with U+FFFD. */
 export function textBytes(bytes: Uint8Array | undefined): string | undefined {
   return bytes === undefined ? undefined : new TextDecoder().decode(bytes);
 }
 
-/** Prints what went wrong, whether anything was applied, and what to do. */
+/** Prints an error. For a `BellwetherError`, includes the reason, the outcome and the suggested action. */
 export async function printError(err: CliOutput, error: unknown): Promise<void> {
   if (error instanceof BellwetherError) {
     const { reason, message, outcome, row } = error;
@@ -85,7 +90,7 @@ export async function printError(err: CliOutput, error: unknown): Promise<void> 
   if (error instanceof ToldError) return;
   const isAnswer = [UnfinishedError, UnhealthyError, AnomalyError].some((kind) => error instanceof kind);
   if (isAnswer && error instanceof Error) return err.write(`bellwether: ${error.message}\n`);
-  // A defect: the stack is what a report of it needs.
+  // Any other error is a bug, so print the stack trace for the bug report.
   await err.write(`bellwether: INTERNAL: ${error instanceof Error ? String(error.stack) : String(error)}\n`);
 }
 
@@ -99,6 +104,6 @@ function utf8(bytes: Uint8Array): string | undefined {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch {
-    return undefined; // Not UTF-8.
+    return undefined; // The bytes are not valid UTF-8.
   }
 }

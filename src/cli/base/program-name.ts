@@ -1,10 +1,14 @@
-/** How this program was called, so that the commands which it prints work where they are pasted. */
+/** Determines how the CLI was invoked, so that the commands it suggests can be pasted into the same shell. */
 import { isAbsolute, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const LAUNCHER = fileURLToPath(new URL('../../../../bin/bellwether', import.meta.url));
 
-/** @param called The file that Node was started with: the launcher, or a link to it that npm has made. */
+/**
+ * Returns the command that runs this CLI, such as `npx bellwether` or `node bin/bellwether`.
+ *
+ * @param called - The script that Node was started with: the launcher, or a symlink to it that npm created.
+ */
 export function programName(
   called = process.argv[1] ?? LAUNCHER,
   launcher = LAUNCHER,

@@ -1,35 +1,35 @@
-/** Waits for what goes on in the cluster, and shows on stderr how far it has come. */
+/** Waits for a long-running cluster operation and prints its progress on stderr. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { integer } from './arguments.js';
 import type { CliOutput } from './io.js';
 import { programName } from './program-name.js';
 
-/** Pause between two looks. */
+/** Polling interval in milliseconds. */
 const LOOK_MS = 200;
 
 const TIMEOUT_DEFAULT_S = 600;
 const TIMEOUT_MAX_S = 86_400;
 
-/** The flags of a command that waits, as commander gives them. */
+/** The `--no-wait` and `--timeout` flags, as parsed by Commander. */
 export interface WaitFlags {
   readonly wait: boolean;
   readonly timeout?: number;
 }
 
-/** What one look at the cluster found. */
+/** The result of polling an operation once. */
 export interface Look {
   readonly done: boolean;
-  /** How far it is, in a few words. */
+  /** Short description of the operation's progress. */
   readonly text: string;
 }
 
-/** The time to wait is over, and the cluster goes on by itself. */
+/** Thrown when `--timeout` expires. The operation continues in the cluster. */
 export class UnfinishedError extends Error {
   constructor(timeoutS: number, text: string, showing: string) {
     super(
-      `not done after ${timeoutS} s: ${text}\n` +
-        `  It goes on in the background; "${programName()} ${showing}" shows how far it is. Nothing has to be repeated.`,
+      `timed out after ${timeoutS} s: ${text}\n` +
+        `  The operation continues in the background and need not be repeated. Run "${programName()} ${showing}" to check its progress.`,
     );
     this.name = 'UnfinishedError';
   }
@@ -37,19 +37,20 @@ export class UnfinishedError extends Error {
 
 export function withWaitFlags(command: Command): Command {
   return command
-    .option('--no-wait', 'return as soon as it is decided, and let it go on in the background')
+    .option('--no-wait', 'return as soon as the change is accepted and let it complete in the background')
     .option(
       '--timeout <s>',
-      `seconds to wait: 1 to ${TIMEOUT_MAX_S} (default ${TIMEOUT_DEFAULT_S})`,
+      `seconds to wait for completion: 1 to ${TIMEOUT_MAX_S} (default ${TIMEOUT_DEFAULT_S})`,
       integer(1, TIMEOUT_MAX_S),
     );
 }
 
 /**
- * Looks again and again until it is done; shows each new text, in a terminal always on the same line.
+ * Polls until the operation completes, and prints the progress text whenever it changes. On a terminal, each text
+ * overwrites the previous one.
  *
- * @param showing - The command that shows later how far it is.
- * @throws UnfinishedError after the time of `--timeout`.
+ * @param statusCommand - The command to suggest for checking progress after a timeout.
+ * @throws UnfinishedError if `--timeout` expires.
  */
 export async function untilDone(
   err: CliOutput,

@@ -1,7 +1,7 @@
-/** One line on a terminal that is written over and over; nothing where no person looks. */
+/** A status line that is updated in place. It prints nothing unless stderr is a terminal. */
 import type { CliOutput } from './io.js';
 
-/** Shortest time between two texts, in milliseconds. */
+/** Minimum time between updates, in milliseconds. */
 const REFRESH_MS = 200;
 
 export class StatusLine {
@@ -13,7 +13,7 @@ export class StatusLine {
     this.#err = err;
   }
 
-  /** Shows `text` instead of what was shown, unless that has just been. */
+  /** Replaces the status line with `text`. Does nothing if the last update was less than `REFRESH_MS` ago. */
   show(text: string): void {
     const nowMs = performance.now();
     if (!this.#err.isTty || nowMs - this.#shownMs < REFRESH_MS) return;
@@ -22,7 +22,7 @@ export class StatusLine {
     void this.#err.write(`\r\u001b[K${text}`).catch(() => undefined);
   }
 
-  /** Takes the line away again. */
+  /** Erases the status line. */
   async clear(): Promise<void> {
     if (!this.#isShown) return;
     this.#isShown = false;
@@ -30,7 +30,7 @@ export class StatusLine {
   }
 }
 
-/** A number of things for people: "1 record", "12 records". */
+/** Formats a count with a singular or plural noun, such as "1 record" or "12 records". */
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }

@@ -1,8 +1,11 @@
-/** Waits to be told to stop: by Ctrl-C, by SIGTERM, or by the end of the terminal. */
+/** Waits for a termination signal: SIGINT (Ctrl-C), SIGTERM or SIGHUP (terminal closed). */
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** Resolves at the first of the signals; until `dispose` further ones are swallowed. */
+/**
+ * Installs handlers for `signals`. `received` resolves on the first signal, and later signals are ignored until
+ * `dispose` is called.
+ */
 export function stopSignal(signals: readonly NodeJS.Signals[] = SIGNALS): {
   readonly received: Promise<NodeJS.Signals>;
   dispose(): void;

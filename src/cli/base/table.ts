@@ -1,15 +1,15 @@
-/** Tables for people, as wide as their terminal. */
+/** Renders tables that fit the terminal width. */
 import Table from 'cli-table3';
 
-/** What a terminal has that does not say how wide it is. */
+/** Width to assume if the terminal does not report one. */
 export const COLUMNS_DEFAULT = 80;
 
-/** Between and beside the cells of a table: a line and a space on each side of every cell. */
+/** Characters that each column needs in addition to its content: one border and two spaces of padding. */
 const FRAME_OF_CELL = 3;
 
 /**
- * A table with frames. Where it is too wide, long cells go on in the next line; where that is not enough, each row is a block of
- * lines.
+ * Renders a table with borders. If the table is too wide, long cells are wrapped. If it still does not fit, each
+ * row is printed as a block of name and value lines.
  */
 export function drawn(
   head: readonly string[],
@@ -23,7 +23,7 @@ export function drawn(
   return `${table.toString()}\n`;
 }
 
-/** The width of each column so that all are at most `columns` wide; undefined where words would have to be cut. */
+/** Returns column widths that fit the table into `columns` characters, or undefined if that would split a word. */
 function widthsWithin(rows: readonly (readonly string[])[], columns: number): number[] | undefined {
   const [head = []] = rows;
   const widest = (of: (cell: string) => readonly string[]) =>
@@ -45,7 +45,10 @@ function widthsWithin(rows: readonly (readonly string[])[], columns: number): nu
   return widths;
 }
 
-/** Pieces that stay whole: a line may end behind a space, a comma, a slash or an underscore, and within a time behind its T. */
+/**
+ * Splits a cell at the allowed line breaks: after a space, comma, slash or underscore, and after the T in a
+ * timestamp.
+ */
 function words(cell: string): string[] {
   return cell.split(/(?<=[ ,/_\n]|\dT)/).map((word) => word.trimEnd());
 }

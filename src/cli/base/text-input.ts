@@ -1,28 +1,28 @@
 /**
- * Text as people's programs save it, as lines of UTF-8: without the byte-order mark, and from UTF-16, as PowerShell writes it.
- * Bytes that are no text pass as they are.
+ * Normalizes text input to UTF-8. Strips a byte-order mark and converts UTF-16, which PowerShell writes. Input
+ * without a byte-order mark, including binary data, passes through unchanged.
  */
 import { createReadStream, openSync } from 'node:fs';
 import type { Command } from 'commander';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { CliIo } from './io.js';
 
-/** Where a command reads text. */
+/** The input of a command: stdin or a file. */
 export type TextSource = Pick<CliIo, 'stdin' | 'closeStdin' | 'isStdinTty'>;
 
-/** A file instead of stdin. */
+/** Opens a file to read in place of stdin. Reports a usage error if the file cannot be opened. */
 export function fileSource(path: string, command: Command): TextSource {
   try {
     const file = createReadStream('', { fd: openSync(path, 'r') });
     return { stdin: file, closeStdin: () => file.destroy() };
   } catch (error) {
     return command.error(
-      `error: ${path} cannot be read: ${error instanceof Error ? error.message : String(error)}`,
+      `error: cannot read ${path}: ${error instanceof Error ? error.message : String(error)}`,
     );
   }
 }
 
-/** What the first bytes say of the rest. */
+/** The encoding that the byte-order mark indicates, or `plain` if there is no mark. */
 type Form = 'plain' | 'utf-8' | 'utf-16le' | 'utf-16be';
 
 const MARKS: readonly (readonly [Exclude<Form, 'plain'>, readonly number[]])[] = [
@@ -31,19 +31,22 @@ const MARKS: readonly (readonly [Exclude<Form, 'plain'>, readonly number[]])[] =
   ['utf-16be', [0xfe, 0xff]],
 ];
 
-/** Bytes that must look like UTF-16 without a mark before it is taken for that; fewer may be anything. */
+/** Minimum and maximum number of bytes examined to detect UTF-16 without a byte-order mark. */
 const LOOKED_AT_MIN = 6;
 const LOOKED_AT_MAX = 64;
 
 /**
- * @param note Told once what was read in another way than byte by byte.
- * @throws BellwetherError INVALID_REQUEST, before the first line, for what looks like UTF-16 and does not say so
+ * Yields the input without its byte-order mark, converting UTF-16 to UTF-8.
+ *
+ * @param onNotice - Called once with a message if the input has a byte-order mark.
+ * @throws BellwetherError INVALID_REQUEST, before yielding any data, if the input appears to be UTF-16 but has no
+ * byte-order mark.
  */
 export async function* textInput(
   input: AsyncIterable<Uint8Array>,
   note: (text: string) => void,
 ): AsyncGenerator<Uint8Array, void> {
-  /** Until it is known what they are. */
+  /** Leading bytes, buffered until the encoding is known. */
   let first: Buffer = Buffer.alloc(0);
   let isKnown = false;
   let decode = (chunk: Uint8Array): Uint8Array => chunk;
@@ -57,7 +60,7 @@ export async function* textInput(
     if (MARKS.some(([, mark]) => beginsLike(start, mark) === 'perhaps')) continue;
     const [form, mark] = MARKS.find(([, each]) => beginsLike(start, each) === 'yes') ?? ['plain', []];
     if (form === 'plain') checkNoUtf16(first);
-    else note(form === 'utf-8' ? 'the byte-order mark was left out' : 'the input was read as UTF-16');
+    else note(form === 'utf-8' ? 'skipped the byte-order mark' : 'converting the input from UTF-16');
     if (form === 'utf-16le' || form === 'utf-16be') decode = decoderOf(form);
     isKnown = true;
     yield decode(start.subarray(mark.length));
@@ -75,13 +78,16 @@ function decoderOf(form: 'utf-16le' | 'utf-16be'): (chunk: Uint8Array) => Uint8A
   return (chunk) => Buffer.from(decoder.decode(chunk, { stream: true }));
 }
 
-/** Every second byte of Western text in UTF-16 is 0: cut into lines byte by byte, each record would be broken. */
+/**
+ * Rejects input in which every second byte is 0, as in Latin text encoded as UTF-16. Splitting such input at
+ * newline bytes would corrupt every record.
+ */
 function checkNoUtf16(first: Uint8Array): void {
   const bytes = first.subarray(0, Math.min(LOOKED_AT_MAX, first.length - (first.length % 2)));
   if (bytes.length < LOOKED_AT_MIN) return;
   const isZero = (odd: number): boolean => bytes.every((byte, index) => (index % 2 === odd) === (byte === 0));
   const form = isZero(1) ? 'UTF-16LE' : isZero(0) ? 'UTF-16BE' : undefined;
   if (form === undefined) return;
-  const message = `the input looks like ${form} without a byte-order mark: convert it first, as with iconv -f ${form} -t UTF-8`;
+  const message = `the input appears to be ${form} without a byte-order mark: convert it first, for example with iconv -f ${form} -t UTF-8`;
   throw new BellwetherError('INVALID_REQUEST', message, { metadata: { field: 'stdin', encoding: form } });
 }

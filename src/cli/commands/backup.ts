@@ -1,4 +1,4 @@
-/** `bellwether export` and `import`: a cluster, or some topics, as lines of JSON. */
+/** `bellwether export` and `import`: back up and restore a cluster or selected topics as JSON lines. */
 import type { Command } from 'commander';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { ToldError } from '../base/answer-errors.js';
@@ -12,9 +12,9 @@ import { fileSource, textInput } from '../base/text-input.js';
 export function addBackupCommands(program: Command, io: CliIo): void {
   withClientFlags(program.command('export'))
     .description(
-      'Print topics with their records and settings, offsets of consumer groups, users and rights, as lines of JSON.',
+      'Export topics (records and configs), committed offsets, users and grants to stdout as JSON lines.',
     )
-    .argument('[topics...]', 'only these, and without the users (default: everything)')
+    .argument('[topics...]', 'export only these topics, without users (default: all topics and users)')
     .action((topics: readonly string[], _flags: unknown, command: Command) =>
       withClient(io, command, async ({ client }) => {
         const counts = noCounts();
@@ -23,8 +23,8 @@ export function addBackupCommands(program: Command, io: CliIo): void {
       }),
     );
   withClientFlags(program.command('import'))
-    .description('Make what an export has, in a cluster that has none of its topics.')
-    .argument('[file]', 'the export (default: stdin)', nonEmpty)
+    .description('Restore an export. Its topics must not exist in the target cluster.')
+    .argument('[file]', 'export file to read (default: stdin)', nonEmpty)
     .action((file: string | undefined, _flags: unknown, command: Command) => {
       const source = file === undefined ? io : fileSource(file, command);
       return withClient(io, command, async ({ client }) => {
@@ -36,9 +36,11 @@ export function addBackupCommands(program: Command, io: CliIo): void {
           if (!(error instanceof BellwetherError) || Object.values(counts).every((count) => count === 0)) {
             throw error;
           }
-          // Its outcome is that of the last call alone.
+          // Omit the error's outcome: it describes only the last request, and earlier requests were applied.
           note(`${error.reason}: ${error.message}`);
-          note(`${summary(counts)} are imported all the same: delete those topics before you import again`);
+          note(
+            `the import is incomplete (${summary(counts)} so far): delete the imported topics before you retry`,
+          );
           throw new ToldError();
         } finally {
           source.closeStdin();

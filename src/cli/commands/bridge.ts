@@ -1,4 +1,7 @@
-/** `bellwether bridge`: JSON lines on stdin and stdout, served by a cluster. */
+/**
+ * `bellwether bridge`: reads JSON requests from stdin, runs them against a cluster and writes the responses to
+ * stdout.
+ */
 
 import type { Command } from 'commander';
 import type { OpenCluster } from '../../bridge/session.js';
@@ -18,13 +21,13 @@ export function addBridgeCommand(program: Command, io: CliIo): void {
   program
     .command('bridge')
     .description(
-      'Answer JSON lines on stdin, as test harnesses of the Maelstrom kind send them. Without --brokers ' +
-        'the init message boots a cluster in this process.',
+      'Serve JSON-line requests on stdin and stdout for a test harness such as Maelstrom. Without --brokers, ' +
+        'the init message starts an embedded cluster.',
     )
-    .option('--brokers <host:port,...>', 'serve this running cluster instead', addresses)
+    .option('--brokers <host:port,...>', 'connect to this running cluster instead of starting one', addresses)
     .option(
       '--follow-network',
-      'let the nodes greet each other, and cut off the broker of a node whose greetings the harness does not deliver',
+      "exchange heartbeats between nodes through the harness, and disconnect brokers when it drops their nodes' heartbeats",
     )
     .action(async (flags: Flags, command: Command) => {
       const { runBridge } = await import('../../bridge/bridge.js');

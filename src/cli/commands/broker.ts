@@ -1,4 +1,4 @@
-/** `bellwether broker list|add|remove|replace|can-stop`: which brokers are in the cluster. */
+/** `bellwether broker list|add|remove|replace|can-stop`: manages cluster membership. */
 import type { Command } from 'commander';
 import { namedAddress, nonEmpty, type NamedAddress } from '../base/arguments.js';
 import { ToldError } from '../base/answer-errors.js';
@@ -15,37 +15,33 @@ const SHOWING = 'broker list';
 export function addBrokerCommand(program: Command, io: CliIo): void {
   const broker = program
     .command('broker')
-    .description('List, add, remove and replace brokers; ask whether one can be stopped.');
+    .description('List, add, remove and replace brokers, or check whether one can be stopped.');
   withClientFlags(broker.command('list'))
-    .description('Show all brokers with their status.')
+    .description('List all brokers and their status.')
     .action((_flags: unknown, command: Command) => withClient(io, command, printBrokers));
   withWaitFlags(withClientFlags(broker.command('add')))
-    .description('Admit a broker, and wait until it has been started and has joined.')
-    .argument(
-      '<id=host:port>',
-      'its name, and where the other brokers reach it (--peer-listen)',
-      namedAddress,
-    )
+    .description('Add a broker to the cluster and wait for it to start and join.')
+    .argument('<id=host:port>', 'broker ID and inter-broker address (its --peer-listen)', namedAddress)
     .action((added: NamedAddress, flags: WaitFlags, command: Command) =>
       withClient(io, command, (context) => addBroker(context, added, flags)),
     );
   withWaitFlags(withClientFlags(broker.command('remove')))
-    .description('Move every replica off a broker, and let it go.')
-    .argument('<id>', 'name of the broker', nonEmpty)
+    .description('Move all replicas off a broker and remove it from the cluster.')
+    .argument('<id>', 'broker ID', nonEmpty)
     .action((id: string, flags: WaitFlags, command: Command) =>
       withClient(io, command, (context) => removeBroker(context, id, flags)),
     );
   withWaitFlags(withClientFlags(broker.command('replace')))
-    .description('Declare the disk of a broker lost; when done, start it with an empty data folder.')
-    .argument('<id>', 'name of the broker', nonEmpty)
+    .description(
+      'Replace a broker that lost its disk. When the command completes, start the broker with an empty data directory.',
+    )
+    .argument('<id>', 'broker ID', nonEmpty)
     .action((id: string, flags: WaitFlags, command: Command) =>
       withClient(io, command, (context) => replaceBroker(context, id, flags)),
     );
   withClientFlags(broker.command('can-stop'))
-    .description(
-      'Say whether a broker can be stopped with every partition still writable; exit code 1 if not.',
-    )
-    .argument('<id>', 'name of the broker', nonEmpty)
+    .description('Check whether all partitions stay writable if a broker stops. Exits with code 1 if not.')
+    .argument('<id>', 'broker ID', nonEmpty)
     .action((id: string, _flags: unknown, command: Command) =>
       withClient(io, command, (context) => printStopCheck(context, id)),
     );
@@ -89,8 +85,7 @@ async function addBroker(context: Context, { id, address }: NamedAddress, flags:
   if (flags.wait) {
     await untilDone(io.stderr, flags, SHOWING, async () => {
       status = (await find(context, id))?.status ?? status;
-      if (status === 'JOINING')
-        return { done: false, text: `${id} is admitted; waiting for it to be started` };
+      if (status === 'JOINING') return { done: false, text: `${id} was added; waiting for it to start` };
       return { done: true, text: `${id} is ${status}` };
     });
   }
@@ -109,8 +104,8 @@ async function removeBroker(context: Context, id: string, flags: WaitFlags): Pro
       removed = broker === undefined;
       left = Math.min(broker?.replicaCount ?? 0, partitions);
       const moved = `moved ${partitions - left}/${partitions} partitions off ${id}`;
-      const rest = left > 0 ? '' : '; waiting for it to leave the group of the cluster metadata';
-      return { done: removed, text: removed ? `${moved}; it is gone` : `${moved}${rest}` };
+      const rest = left > 0 ? '' : '; waiting for it to leave the metadata group';
+      return { done: removed, text: removed ? `${moved}; the broker was removed` : `${moved}${rest}` };
     });
   }
   await report(context, { broker: id, removed, partitions_moved: partitions - left, partitions });
@@ -125,13 +120,14 @@ async function replaceBroker(context: Context, id: string, flags: WaitFlags): Pr
   if (flags.wait) {
     await untilDone(io.stderr, flags, SHOWING, async (): Promise<Look> => {
       const [broker, reassignments] = [await find(context, id), await client.admin.listReassignments()];
-      // A broker that answers may not have heard of the change yet; another disk proves that it is done.
+      // The responding broker's metadata may be stale. A new incarnation also proves that the replacement is
+      // complete.
       const done = broker?.status === 'JOINING' || (broker?.incarnation ?? incarnation) !== incarnation;
       const members = reassignments.filter(({ voters, learners }) => [...voters, ...learners].includes(id));
       status = broker?.status ?? status;
       left = done ? 0 : Math.min(members.length, partitions);
-      const text = `took ${id} out of ${partitions - left}/${partitions} partitions`;
-      return { done, text: done ? `${text}; start it with an empty data folder` : text };
+      const text = `removed ${id} from ${partitions - left}/${partitions} partitions`;
+      return { done, text: done ? `${text}; start it with an empty data directory` : text };
     });
   }
   await report(context, { broker: id, status, partitions_left: left, partitions });
@@ -158,7 +154,7 @@ async function find({ client }: Context, id: string): Promise<BrokerDescription 
 async function known(context: Context, id: string): Promise<BrokerDescription> {
   const broker = await find(context, id);
   if (broker !== undefined) return broker;
-  throw new BellwetherError('BROKER_NOT_FOUND', `the cluster has no broker ${id}`, {
+  throw new BellwetherError('BROKER_NOT_FOUND', `broker ${id} is not a member of the cluster`, {
     metadata: { broker: id },
   });
 }

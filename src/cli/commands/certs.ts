@@ -1,4 +1,4 @@
-/** `bellwether certs`: makes the certificates of brokers and users, and says what is wrong with one. */
+/** `bellwether certs`: creates and checks TLS certificates for brokers and users. */
 import { type Command, InvalidArgumentError } from 'commander';
 import { addressProblem, isBrokerName, isUserName } from '../../base/config.js';
 import { addBroker, addUser, DAYS_DEFAULT, initAuthority } from '../../security/certificate-folder.js';
@@ -7,7 +7,7 @@ import { addresses, integer } from '../base/arguments.js';
 import type { CliIo } from '../base/io.js';
 import { print } from '../base/output.js';
 
-/** Whom `certs init` makes a certificate for. */
+/** The user for whom `certs init` issues a client certificate. */
 const FIRST_USER = 'admin';
 const DAYS_MAX = 36_500;
 
@@ -17,11 +17,11 @@ interface Days {
 
 export function addCertsCommand(program: Command, io: CliIo): void {
   const say = (text: string): Promise<void> => io.stdout.write(`${text}\n`);
-  const certs = program.command('certs').description('Make and check certificates for TLS.');
+  const certs = program.command('certs').description('Create and check TLS certificates.');
   certs
     .command('check <dir> [address...]')
     .description(
-      'Look at the certificate in a folder as --tls-dir takes it, and ask brokers, by their --peer-listen, whether they take it.',
+      "Validate the certificate in a broker's --tls-dir, and test whether the brokers at the given --peer-listen addresses accept it.",
     )
     .action(async (dir: string, given: readonly string[]) => {
       const { checkCertificate } = await import('../../server/certificate-check.js');
@@ -33,39 +33,47 @@ export function addCertsCommand(program: Command, io: CliIo): void {
     });
   certs
     .command('init <dir>')
-    .description(`Make a CA in a folder, and a certificate for the user ${FIRST_USER}.`)
+    .description(`Create a CA in a directory and issue a certificate for the user ${FIRST_USER}.`)
     .action(async (dir: string) => {
       await initAuthority(dir);
       await addUser(dir, FIRST_USER);
-      await say(`${dir} has a CA. Its ca.key signs all others: keep it where no broker runs.`);
+      await say(
+        `Created a CA in ${dir}. Its ca.key signs all certificates: do not store it on a broker host.`,
+      );
     });
   withDays(certs.command('broker <dir> <id>'))
-    .description('Make the certificate of a broker, or renew it.')
-    .requiredOption('--names <host,...>', 'host names and IP addresses at which others reach it', hosts)
+    .description('Issue or renew a broker certificate.')
+    .requiredOption(
+      '--names <host,...>',
+      'host names and IP addresses of the broker (subject alternative names)',
+      hosts,
+    )
     .action(
       async (dir: string, id: string, { names, days }: Days & { readonly names: readonly string[] }) => {
-        if (!isBrokerName(id)) certs.error(`error: "${id}" cannot be the name of a broker`);
-        await say(`Give it to broker ${id}: --tls-dir ${await addBroker(dir, id, names, days)}`);
+        if (!isBrokerName(id)) certs.error(`error: "${id}" is not a valid broker ID`);
+        await say(`Start broker ${id} with --tls-dir ${await addBroker(dir, id, names, days)}`);
       },
     );
   withDays(certs.command('user <dir> <name>'))
-    .description('Make the certificate of a user, or renew it.')
+    .description('Issue or renew a client certificate for a user.')
     .action(async (dir: string, name: string, { days }: Days) => {
-      if (!isUserName(name)) certs.error(`error: "${name}" cannot be the name of a user`);
+      if (!isUserName(name)) certs.error(`error: "${name}" is not a valid user name`);
       const { ca, cert, key } = await addUser(dir, name, days);
-      await say(`Commands take it by --tls-ca ${ca} --tls-cert ${cert} --tls-key ${key}`);
+      await say(
+        `To use the certificate, run commands with --tls-ca ${ca} --tls-cert ${cert} --tls-key ${key}`,
+      );
     });
 }
 
 function withDays(command: Command): Command {
-  const help = `how long it is valid: 1 to ${DAYS_MAX}`;
+  const help = `validity period in days: 1 to ${DAYS_MAX}`;
   return command.option('--days <n>', help, integer(1, DAYS_MAX), DAYS_DEFAULT);
 }
 
 function hosts(text: string): readonly string[] {
   const names = text.split(',').map((name) => name.trim());
   const withPort = names.find((name) => /^[^:]+:\d+$/.test(name));
-  if (withPort !== undefined) throw new InvalidArgumentError(`"${withPort}" must be without the port.`);
+  if (withPort !== undefined) throw new InvalidArgumentError(`"${withPort}" must not include a port.`);
   const wrong = names.find(
     (name) => addressProblem(`${name.includes(':') ? `[${name}]` : name}:1`) !== undefined,
   );

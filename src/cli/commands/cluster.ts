@@ -1,11 +1,13 @@
-/** `bellwether cluster`: how leaders are spread over the brokers, and whether they go back by themselves. */
+/** `bellwether cluster`: shows the distribution of partition leaders and the leader balancing settings. */
 import type { Command } from 'commander';
 import { type Context, withClient, withClientFlags } from '../base/client-command.js';
 import type { CliIo } from '../base/io.js';
 
 export function addClusterCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('cluster'))
-    .description('Show how leaders are spread, as one broker knows it, and whether the leader balance is on.')
+    .description(
+      'Show the distribution of partition leaders and whether leader balancing is enabled, as reported by one broker.',
+    )
     .action((_flags: unknown, command: Command) => withClient(io, command, printCluster));
 }
 
@@ -47,7 +49,7 @@ const BROKER_HEAD = [
   'replica_count',
 ] as const;
 
-/** To one digit behind the point. */
+/** Rounds to one decimal place. */
 function rounded(percent: number): number {
   return Math.round(percent * 10) / 10;
 }

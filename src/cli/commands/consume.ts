@@ -1,4 +1,4 @@
-/** `bellwether consume TOPIC`: prints records as they come, with the habits of kcat. */
+/** `bellwether consume TOPIC`: prints records as they arrive. The flags follow kcat's. */
 import type { Command } from 'commander';
 import type { ConsumedRecord } from '../../client/index.js';
 import { integer } from '../base/arguments.js';
@@ -30,33 +30,34 @@ interface Flags {
 export function addConsumeCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('consume'))
     .description(
-      'Print committed records as they come, until Ctrl-C. Without a format each is its value and a line end.',
+      'Print committed records as they arrive, until Ctrl-C. By default, prints each value on its own line.',
     )
-    .argument('<topic>', 'name of the topic')
+    .argument('<topic>', 'topic name')
     .option('-p, --partition <n>', 'read this partition only (default: all)', integer(0, INT32_MAX))
     .option(
       '-o, --offset <where>',
-      'begin at "beginning", "end", an offset, -N: the last N of each partition, or @TIME: the first since then',
+      'start position: "beginning", "end", an offset, -N (last N records of each partition) or @TIME (first record at or after TIME)',
       positionFlag,
       'beginning' as const,
     )
-    .option('-c, --count <n>', 'end after N records', integer(1, COUNT_MAX))
-    .option('-e, --exit', 'end where the partitions ended when it began')
+    .option('-c, --count <n>', 'exit after N records', integer(1, COUNT_MAX))
+    .option('-e, --exit', 'exit after reading the records that existed when the command started')
     .option(
       '-f, --format <format>',
-      '%t topic, %p partition, %o offset, %k key, %s value, %K %S their lengths, %T timestamp, %h headers, \\n \\t \\xHH',
+      'record format: %t topic, %p partition, %o offset, %k key, %s value, %K key length, %S value length, %T timestamp, %h headers, \\n \\t \\xHH',
     )
-    .option('-J, --json', 'one JSON document for each record, a line each; the same as --output json')
+    .option('-J, --json', 'print each record as one line of JSON; same as --output json')
     .option(
       '-K, --key-delimiter <c>',
-      'print the key and this before the value; \\t \\n \\0 \\xHH as in -f',
+      'print the key and this delimiter before the value; supports \\t \\n \\0 \\xHH',
       delimiter,
     )
-    .option('-Z, --null-text', 'print NULL for a key or value that is null (default: nothing)')
-    .option('-q, --quiet', 'say nothing on stderr')
+    .option('-Z, --null-text', 'print NULL for a null key or value (default: empty string)')
+    .option('-q, --quiet', 'suppress progress and summary messages')
     .action((topic: string, flags: Flags, command: Command) => {
       const formats = [flags.format, flags.json, flags.keyDelimiter].filter((flag) => flag !== undefined);
-      if (formats.length > 1) command.error('error: --format, --json and --key-delimiter exclude each other');
+      if (formats.length > 1)
+        command.error('error: --format, --json and --key-delimiter are mutually exclusive');
       const format = compiled(flags, command);
       return withClient(io, command, (context) => consume(context, topic, flags, format));
     });
@@ -76,7 +77,7 @@ async function consume(context: Context, topic: string, flags: Flags, format: Re
     await io.stdout.write(text);
     records += batch.length;
     bytes += batch.reduce((sum, { key, value }) => sum + (key?.length ?? 0) + (value?.length ?? 0), 0);
-    // On a terminal the records themselves show how far it is.
+    // Skip the status line if stdout is a terminal, because the records themselves show progress.
     if (!io.stdout.isTty) status.show(`${summary()} so far`);
   };
   try {
@@ -87,7 +88,7 @@ async function consume(context: Context, topic: string, flags: Flags, format: Re
     await Promise.race([reading, signal.received]);
   } catch (error) {
     if (error instanceof OutputClosedError) throw error;
-    await conclude(`${summary()} consumed before it failed`);
+    await conclude(`${summary()} consumed before the error`);
     throw error;
   } finally {
     stop.abort();
@@ -102,7 +103,7 @@ async function consume(context: Context, topic: string, flags: Flags, format: Re
   }
 }
 
-/** Every partition to read, with where to begin and end. */
+/** Returns the partitions to read, each with its start offset and, with `--exit`, its end offset. */
 async function begin({ client }: Context, topic: string, flags: Flags): Promise<Reading[]> {
   const numbers =
     flags.partition === undefined
@@ -117,7 +118,7 @@ async function begin({ client }: Context, topic: string, flags: Flags): Promise<
   return readings;
 }
 
-/** The format of the flags; a key delimiter is a short way to write one. */
+/** Compiles the record format from the flags. `--key-delimiter C` is shorthand for the format `%kC%s\n`. */
 function compiled({ format = '%s\\n', keyDelimiter, nullText }: Flags, command: Command): RecordFormat {
   const none = nullText === true ? 'NULL' : '';
   try {
@@ -131,7 +132,9 @@ function compiled({ format = '%s\\n', keyDelimiter, nullText }: Flags, command: 
   }
 }
 
-/** The envelope of kcat -J; bytes that are no UTF-8 are an object with their base64. */
+/**
+ * Formats a record with the JSON envelope of `kcat -J`. Bytes that are not valid UTF-8 become `{"base64": ...}`.
+ */
 const jsonLine: RecordFormat = ({ topic, partition, record }) => {
   const { offset, timestampMs, headers, key, value } = record;
   const document = {

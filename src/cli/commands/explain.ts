@@ -1,4 +1,4 @@
-/** `bellwether explain TOPIC PARTITION`: why this broker leads and not the preferred one, or why nobody does. */
+/** `bellwether explain TOPIC PARTITION`: explains why a partition has its current leader, or why it has none. */
 import type { Command } from 'commander';
 import type { LeaderExplanation, PartitionRef } from '../../client/index.js';
 import { integer } from '../base/arguments.js';
@@ -12,10 +12,10 @@ import { INT32_MAX } from '../../base/limits.js';
 export function addExplainCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('explain'))
     .description(
-      'Show why a broker leads a partition, what speaks against the others, and how it came about.',
+      "Explain a partition's current leader, each replica's eligibility to lead, and recent leader changes.",
     )
-    .argument('<topic>', 'name of the topic; __cluster, with partition 0, for the cluster metadata')
-    .argument('<partition>', 'number of the partition, from 0', integer(0, INT32_MAX))
+    .argument('<topic>', 'topic name; use __cluster with partition 0 for the metadata group')
+    .argument('<partition>', 'partition number, starting at 0', integer(0, INT32_MAX))
     .action((topic: string, partition: number, _flags: unknown, command: Command) =>
       withClient(io, command, async ({ client, print }) => {
         const ref = { topic, partition };
@@ -76,7 +76,7 @@ function sections({
   ];
 }
 
-/** The same for people, in words. */
+/** Formats the explanation as human-readable text. */
 function prose({ preferredLeader, summary, replicas, changes }: LeaderExplanation): string {
   const width = Math.max(...replicas.map(({ broker }) => broker.length));
   const standings = replicas.map(
@@ -87,6 +87,6 @@ function prose({ preferredLeader, summary, replicas, changes }: LeaderExplanatio
     `${summary}\n`,
     '\nReplicas, in order of preference:\n',
     ...standings,
-    ...(history.length === 0 ? [] : ['\nHow it came about, the newest first:\n', ...history]),
+    ...(history.length === 0 ? [] : ['\nLeader changes, newest first:\n', ...history]),
   ].join('');
 }

@@ -1,4 +1,4 @@
-/** `bellwether failover TOPIC PARTITION`: moves leadership away from a broker. */
+/** `bellwether failover TOPIC PARTITION`: moves a partition's leadership away from a given broker. */
 import type { Command } from 'commander';
 import type { FailoverResult, PartitionRef } from '../../client/index.js';
 import { integer, nonEmpty } from '../base/arguments.js';
@@ -16,14 +16,14 @@ interface FailoverFlags extends MoveFlags {
 
 export function addFailoverCommand(program: Command, io: CliIo): void {
   withMoveFlags(withClientFlags(program.command('failover')))
-    .description('Make another broker lead a partition; answers when it does.')
-    .argument('<topic>', 'name of the topic')
-    .argument('<partition>', 'number of the partition, from 0', integer(0, INT32_MAX))
-    .requiredOption('--failed-leader <id>', 'broker that must not lead any more', nonEmpty)
-    .option('--target <id>', 'broker that should lead instead (default: the best follower)', nonEmpty)
+    .description("Move a partition's leadership away from a broker and wait for the new leader.")
+    .argument('<topic>', 'topic name')
+    .argument('<partition>', 'partition number, starting at 0', integer(0, INT32_MAX))
+    .requiredOption('--failed-leader <id>', 'broker to move leadership away from', nonEmpty)
+    .option('--target <id>', 'broker to become the leader (default: the best eligible follower)', nonEmpty)
     .option(
       '--dry-run',
-      'check everything and say who would lead, but move nothing; new_term is then the present term',
+      'validate the request and show the new leader without moving leadership; new_term shows the current term',
     )
     .action((topic: string, partition: number, flags: FailoverFlags, command: Command) =>
       withClient(io, command, async (context) => {
@@ -42,14 +42,16 @@ export function addFailoverCommand(program: Command, io: CliIo): void {
     );
 }
 
-/** What a dry run found, for people: a table would show the present term as the new one. */
+/**
+ * Formats the result of a dry run for a terminal. The table would misleadingly show the current term as `new_term`.
+ */
 function dryRunProse(
   { topic, partition }: PartitionRef,
   { newLeader, newTerm, outcome }: FailoverResult,
 ): string {
   const name = `${topic}/${partition}`;
   if (outcome === 'ALREADY_MOVED') {
-    return `Dry run: ${newLeader} leads ${name} already, in term ${newTerm}; there would be nothing to do.\n`;
+    return `Dry run: ${newLeader} is already the leader of ${name} in term ${newTerm}. No failover is needed.\n`;
   }
-  return `Dry run: ${newLeader} would lead ${name}, in a newer term than the present one, ${newTerm}. Nothing was moved.\n`;
+  return `Dry run: ${newLeader} would become the leader of ${name} (current term: ${newTerm}). Nothing was changed.\n`;
 }

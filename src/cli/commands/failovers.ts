@@ -1,4 +1,4 @@
-/** `bellwether failovers [TOPIC [PARTITION]]`: why leadership moved lately, and where the time went. */
+/** `bellwether failovers [TOPIC [PARTITION]]`: lists recent leader changes with their causes and phase timings. */
 import type { Command } from 'commander';
 import { integer, nonEmpty } from '../base/arguments.js';
 import { withClient, withClientFlags } from '../base/client-command.js';
@@ -8,10 +8,10 @@ import { changeSentence, timeText } from '../reports/leadership-words.js';
 import { INT32_MAX } from '../../base/limits.js';
 import { COLUMNS_DEFAULT } from '../base/table.js';
 
-/** Failovers that a broker lists at most. */
+/** Maximum number of failovers that a broker returns for one request. */
 const LIMIT_MAX = 1000;
 
-/** Width of the table, in characters. A narrower terminal gets a sentence for each failover. */
+/** Width of the table in characters. On a narrower terminal, each failover is printed as a sentence instead. */
 const TABLE_COLUMNS = 112;
 
 interface FailoversFlags {
@@ -21,21 +21,21 @@ interface FailoversFlags {
 
 export function addFailoversCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('failovers'))
-    .description('Show recent failovers, the newest first: why, and how long each phase took.')
-    .argument('[topic]', 'only this topic', nonEmpty)
-    .argument('[partition]', 'only this partition of it', integer(0, INT32_MAX))
+    .description('List recent failovers, newest first, with their causes and phase timings.')
+    .argument('[topic]', 'show only this topic', nonEmpty)
+    .argument('[partition]', 'show only this partition', integer(0, INT32_MAX))
     .option(
       '--limit <n>',
-      `failovers to show at most: 1 to ${LIMIT_MAX} (default 100)`,
+      `maximum number of failovers to show: 1 to ${LIMIT_MAX} (default 100)`,
       integer(1, LIMIT_MAX),
     )
-    .option('--details', 'a sentence for each instead of the table')
+    .option('--details', 'describe each failover in a sentence instead of a table row')
     .action(
       (topic: string | undefined, partition: number | undefined, flags: FailoversFlags, command: Command) =>
         withClient(io, command, async ({ client, format, print }) => {
           const { limit, details } = flags;
           const failovers = await client.listFailovers({ topic, partition, limit });
-          const prose = failovers.length === 0 ? 'No failovers are on record.\n' : undefined;
+          const prose = failovers.length === 0 ? 'No failovers have been recorded.\n' : undefined;
           const { isTty, columns = COLUMNS_DEFAULT } = io.stdout;
           const isNarrow = isTty && columns < TABLE_COLUMNS;
           if ((details === true || isNarrow) && format === 'table') {

@@ -1,4 +1,4 @@
-/** `bellwether fetch TOPIC PARTITION`: reads records. */
+/** `bellwether fetch TOPIC PARTITION`: reads records from one partition. */
 import type { Command } from 'commander';
 import type { ConsumedRecord, FetchResult } from '../../client/index.js';
 import { integer, offsetOrPosition } from '../base/arguments.js';
@@ -9,13 +9,13 @@ import { jsonBytes, tabSeparated, textBytes } from '../base/output.js';
 import type { Cell } from '../base/output.js';
 import { FETCH_RECORDS_MAX, INT32_MAX } from '../../base/limits.js';
 
-/** Records read when neither --count nor --follow says otherwise. */
+/** Number of records to read if neither `--count` nor `--follow` is given. */
 const COUNT_DEFAULT = 500;
 
-/** Records that may be asked for: without --follow all of them are held in memory. */
+/** Maximum value of `--count`. Without `--follow`, all records are held in memory. */
 const COUNT_MAX = 1_000_000;
 
-/** Longest wait of one call for a first record, in milliseconds, with --follow. */
+/** Maximum time in milliseconds that each fetch request waits for records with `--follow`. */
 const FOLLOW_WAIT_MS = 1000;
 
 interface FetchFlags {
@@ -26,21 +26,23 @@ interface FetchFlags {
 
 export function addFetchCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('fetch'))
-    .description('Read committed records. Lines have offset, key and value; with --output json all fields.')
-    .argument('<topic>', 'name of the topic')
-    .argument('<partition>', 'number of the partition, from 0', integer(0, INT32_MAX))
+    .description(
+      'Read committed records from a partition. Prints offset, key and value, or all fields with --output json.',
+    )
+    .argument('<topic>', 'topic name')
+    .argument('<partition>', 'partition number, starting at 0', integer(0, INT32_MAX))
     .option(
       '--offset <n>',
-      'first offset to read, or "earliest" or "latest"; earliest is where the partition begins',
+      'first offset to read, "earliest" (the log start offset) or "latest" (the high watermark)',
       offsetOrPosition,
       'earliest' as const,
     )
     .option(
       '--count <n>',
-      `records to read at most: 1 to ${COUNT_MAX} (default ${COUNT_DEFAULT}, with --follow no limit)`,
+      `maximum number of records to read: 1 to ${COUNT_MAX} (default ${COUNT_DEFAULT}, unlimited with --follow)`,
       integer(1, COUNT_MAX),
     )
-    .option('--follow', 'go on reading what is appended; with --output json one document a line')
+    .option('--follow', 'keep reading new records; with --output json, prints one document per line')
     .action((topic: string, partition: number, flags: FetchFlags, command: Command) =>
       withClient(io, command, (context) => {
         const read = flags.follow === true ? follow : readOnce;
@@ -55,7 +57,7 @@ type Reader = (
   flags: FetchFlags,
 ) => Promise<void>;
 
-/** Reads to the high watermark, or `count` records, and prints them together. */
+/** Reads up to `count` records, stopping at the high watermark, and prints them as one report. */
 const readOnce: Reader = async ({ client, print }, ref, { offset, count = COUNT_DEFAULT }) => {
   const records: ConsumedRecord[] = [];
   let nextOffset = await firstOffset(client, ref, offset);
@@ -75,7 +77,7 @@ const readOnce: Reader = async ({ client, print }, ref, { offset, count = COUNT_
   }
 };
 
-/** Prints records as they come, until `count` of them, or until the reader of the output goes away. */
+/** Prints records as they arrive, until `count` records are printed or the output pipe is closed. */
 const follow: Reader = async ({ io, client, format }, ref, { offset, count = Number.POSITIVE_INFINITY }) => {
   let nextOffset = await firstOffset(client, ref, offset);
   let remaining = count;
@@ -90,7 +92,10 @@ const follow: Reader = async ({ io, client, format }, ref, { offset, count = Num
   }
 };
 
-/** The next records, `wanted` at most. Each batch is read once: only the last one of all is cut. */
+/**
+ * Fetches up to `wanted` records. Requests whole batches so that no batch is fetched twice, and drops the excess
+ * records of the final batch.
+ */
 async function fetchUpTo(
   client: Context['client'],
   ref: Parameters<Reader>[1],

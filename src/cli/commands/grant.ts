@@ -1,4 +1,4 @@
-/** `bellwether grant`, `revoke` and `grants`: what users may do. */
+/** `bellwether grant`, `revoke` and `grants`: manage user permissions (ACLs). */
 import { Argument, type Command } from 'commander';
 import type { Grant } from '../../client/index.js';
 import { nonEmpty } from '../base/arguments.js';
@@ -8,9 +8,7 @@ import type { CliIo } from '../base/io.js';
 
 export function addGrantCommands(program: Command, io: CliIo): void {
   withGrantArguments(program.command('grant'))
-    .description(
-      'Let a user read, write or manage topics, use consumer groups, monitor or administer the cluster.',
-    )
+    .description('Grant a user a permission on topics, consumer groups or the cluster.')
     .action((user: string, right: Right, names: readonly string[], _flags: unknown, command: Command) =>
       withClient(io, command, async (context) => {
         await context.client.admin.grant(user, grantsOf(right, names));
@@ -18,7 +16,7 @@ export function addGrantCommands(program: Command, io: CliIo): void {
       }),
     );
   withGrantArguments(program.command('revoke'))
-    .description('Take rights away from a user, each named as it was granted.')
+    .description('Revoke permissions from a user. Specify each one exactly as it was granted.')
     .action((user: string, right: Right, names: readonly string[], _flags: unknown, command: Command) =>
       withClient(io, command, async (context) => {
         await context.client.admin.revoke(user, grantsOf(right, names));
@@ -26,8 +24,8 @@ export function addGrantCommands(program: Command, io: CliIo): void {
       }),
     );
   withClientFlags(program.command('grants'))
-    .description('Show what users may do.')
-    .argument('[user]', 'only this one (default: all)', nonEmpty)
+    .description('List the permissions granted to users.')
+    .argument('[user]', 'show only this user (default: all)', nonEmpty)
     .action((user: string | undefined, _flags: unknown, command: Command) =>
       withClient(io, command, (context) => printGrants(context, user)),
     );
@@ -35,9 +33,12 @@ export function addGrantCommands(program: Command, io: CliIo): void {
 
 function withGrantArguments(command: Command): Command {
   return withClientFlags(command)
-    .argument('<user>', 'name of the user', nonEmpty)
-    .addArgument(new Argument('<right>', 'what it may do').choices(RIGHTS))
-    .argument('[names...]', 'topics, or with "use" consumer groups; PREFIX* for all that begin so');
+    .argument('<user>', 'user name', nonEmpty)
+    .addArgument(new Argument('<right>', 'permission').choices(RIGHTS))
+    .argument(
+      '[names...]',
+      'topic names, or consumer group names for "use"; PREFIX* matches all names with that prefix',
+    );
 }
 
 function grantsOf(right: Right, names: readonly string[]): Grant[] {
@@ -57,10 +58,10 @@ async function printGrants(context: Context, only: string | undefined): Promise<
   await noteWhetherRightsHold(context, rightsHold);
 }
 
-/** Rights that nobody is held to would be taken for protection. */
+/** Prints a warning if authorization is disabled, so that the operator does not assume that grants are enforced. */
 export async function noteWhetherRightsHold({ io }: Context, rightsHold: boolean): Promise<void> {
   if (rightsHold) return;
   await io.stderr.write(
-    'bellwether: rights do not hold yet: everybody may do everything at a broker that runs without --admins\n',
+    'bellwether: authorization is disabled, so all clients have full access; start the brokers with --admins to enable it\n',
   );
 }

@@ -10,18 +10,20 @@ import { offsetSection, withLag } from './offsets.js';
 export function addGroupCommand(program: Command, io: CliIo): void {
   const group = program.command('group').description('List, describe and delete consumer groups.');
   withClientFlags(group.command('list'))
-    .description('Show all consumer groups, what their members are at, and how far each lags behind.')
+    .description('List all consumer groups with their state, member count and lag.')
     .action((_flags: unknown, command: Command) => withClient(io, command, listGroups));
   withClientFlags(group.command('describe'))
-    .description('Show the members of a consumer group, what it has committed, and how far it lags behind.')
-    .argument('<group>', 'name of the consumer group')
+    .description("Show a consumer group's members, committed offsets and lag.")
+    .argument('<group>', 'consumer group name')
     .action((name: string, _flags: unknown, command: Command) =>
       withClient(io, command, (context) => describeGroup(context, name)),
     );
   withClientFlags(group.command('delete'))
-    .description('Delete what a consumer group has committed; stop its members first. There is no way back.')
-    .argument('<group>', 'name of the consumer group')
-    .option('--topic <topic>', 'only in this topic (default: in all)')
+    .description(
+      "Delete a consumer group's committed offsets. Stop its consumers first. This cannot be undone.",
+    )
+    .argument('<group>', 'consumer group name')
+    .option('--topic <topic>', 'delete only the offsets for this topic (default: all topics)')
     .action((name: string, { topic }: { readonly topic?: string }, command: Command) =>
       withClient(io, command, (context) => deleteGroup(context, name, topic)),
     );
@@ -40,7 +42,7 @@ async function listGroups({ io, client, print }: Context): Promise<void> {
   const rows = groups.map((each) => Object.values(each).map((value) => value ?? undefined));
   const prose = groups.length === 0 ? '' : undefined;
   await print({ document: { groups }, sections: [{ name: 'group', head, rows }], prose });
-  if (groups.length === 0) await io.stderr.write('there is no consumer group\n');
+  if (groups.length === 0) await io.stderr.write('no consumer groups found\n');
 }
 
 async function describeGroup({ client, print }: Context, name: string): Promise<void> {
@@ -83,7 +85,7 @@ async function deleteGroup(
   topic: string | undefined,
 ): Promise<void> {
   const all = await client.admin.deleteGroup(name, { topic });
-  // Fails where there is no such group.
+  // If nothing was deleted, `describeGroup` throws if the group does not exist.
   if (all.length === 0) await client.admin.describeGroup(name);
   const deleted = all
     .filter((each) => each.topic !== GROUPS_TOPIC)

@@ -1,4 +1,4 @@
-/** `bellwether health`: whether each broker can take part in commits, and why not. */
+/** `bellwether health`: reports each broker's readiness, with reasons for any broker that is not ready. */
 import type { Command } from 'commander';
 import { type Context, withClient, withClientFlags } from '../base/client-command.js';
 import type { CliIo } from '../base/io.js';
@@ -8,7 +8,7 @@ import { UnhealthyError } from '../base/answer-errors.js';
 export function addHealthCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('health'))
     .description(
-      'Ask every broker whether it can take part in commits; exit code 1 if one cannot, or is not reached.',
+      'Check whether every broker is ready to take part in commits. Exits with code 1 if any is not ready or is unreachable.',
     )
     .action((_flags: unknown, command: Command) => withClient(io, command, printHealth));
 }
@@ -30,7 +30,7 @@ async function printHealth({ client, print, format, io }: Context): Promise<void
     Object.values(broker).map((value) => value ?? undefined),
   );
   await print({ document: { brokers }, sections: [{ name: 'broker', head, rows }] });
-  // Too long for a table, and nothing that makes a broker ill.
+  // Warnings go to stderr because they are too long for the table. They do not affect the exit code.
   for (const { broker, warnings } of format === 'json' ? [] : brokers) {
     for (const warning of warnings) await io.stderr.write(`bellwether: ${broker}: ${warning}\n`);
   }

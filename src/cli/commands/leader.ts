@@ -1,4 +1,4 @@
-/** `bellwether leader TOPIC PARTITION`: who leads a partition. */
+/** `bellwether leader TOPIC PARTITION`: shows a partition's leader. */
 import type { Command } from 'commander';
 import { integer } from '../base/arguments.js';
 import { withClient, withClientFlags } from '../base/client-command.js';
@@ -7,9 +7,9 @@ import { INT32_MAX } from '../../base/limits.js';
 
 export function addLeaderCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('leader'))
-    .description('Show who leads a partition; waits while an election runs.')
-    .argument('<topic>', 'name of the topic')
-    .argument('<partition>', 'number of the partition, from 0', integer(0, INT32_MAX))
+    .description("Show a partition's leader. Waits if an election is in progress.")
+    .argument('<topic>', 'topic name')
+    .argument('<partition>', 'partition number, starting at 0', integer(0, INT32_MAX))
     .action((topic: string, partition: number, _flags: unknown, command: Command) =>
       withClient(io, command, async ({ client, print }) => {
         const found = await client.partitionLeader({ topic, partition });

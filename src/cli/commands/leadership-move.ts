@@ -1,4 +1,4 @@
-/** What commands that move leadership share: their flags, and how they print what came of it. */
+/** Flags and output shared by the `failover` and `transfer` commands. */
 import type { Command } from 'commander';
 import type { LeadershipTimeline } from '../../client/index.js';
 import { integer } from '../base/arguments.js';
@@ -6,7 +6,7 @@ import type { Context } from '../base/client-command.js';
 import { tenths, timelineDocument } from '../reports/leadership-report.js';
 import { BLOCK_MS_MAX, INT32_MAX } from '../../base/limits.js';
 
-/** The shared flags, as commander gives them. */
+/** The flags shared by `failover` and `transfer`, as parsed by Commander. */
 export interface MoveFlags {
   readonly expectedTerm?: number;
   readonly maxBlockMs?: number;
@@ -14,15 +14,18 @@ export interface MoveFlags {
 
 export function withMoveFlags(command: Command): Command {
   return command
-    .option('--expected-term <n>', 'do nothing unless this is the current term', integer(0, INT32_MAX))
+    .option('--expected-term <n>', 'move leadership only if this is the current term', integer(0, INT32_MAX))
     .option(
       '--max-block-ms <ms>',
-      `longest time for which a live leader refuses writes: 1 to ${BLOCK_MS_MAX} (default 1000)`,
+      `maximum time that a live leader rejects writes during the transfer: 1 to ${BLOCK_MS_MAX} (default 1000)`,
       integer(1, BLOCK_MS_MAX),
     );
 }
 
-/** Prints the answer, and where the time went; `prose` is what a terminal shows instead. */
+/**
+ * Prints the result of a leader change and its phase timings. If `prose` is given, it replaces the table on a
+ * terminal.
+ */
 export function printMove(
   { print }: Context,
   answer: Readonly<Record<string, string | number>>,

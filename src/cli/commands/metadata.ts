@@ -1,4 +1,4 @@
-/** `bellwether metadata [TOPIC...]`: brokers, topics and leaders. */
+/** `bellwether metadata [TOPIC...]`: shows brokers, topics and partition leaders. */
 import type { Command } from 'commander';
 import { withClient, withClientFlags } from '../base/client-command.js';
 import type { CliIo } from '../base/io.js';
@@ -6,7 +6,7 @@ import { partitionSection, topicDocument } from '../reports/topic-report.js';
 
 export function addMetadataCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('metadata'))
-    .description('Show brokers, topics and leaders as one broker knows them.')
+    .description('Show brokers, topics and partition leaders, as reported by one broker.')
     .argument('[topic...]', 'topics to show (default: all)')
     .action((topics: string[], _flags: unknown, command: Command) =>
       withClient(io, command, async ({ client, print }) => {

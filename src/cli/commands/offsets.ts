@@ -1,4 +1,4 @@
-/** `bellwether offsets list|reset`: how far a consumer group has come, and where it goes on. */
+/** `bellwether offsets list|reset`: shows and resets the committed offsets of consumer groups. */
 import type { Command } from 'commander';
 import { GROUPS_TOPIC } from '../../groups/groups-topic.js';
 import type { BellwetherClient, PartitionRef, StoredOffset } from '../../client/index.js';
@@ -12,10 +12,10 @@ import type { Section } from '../base/output.js';
 import { offsetOutOfRange } from '../records/offset-error.js';
 import { INT32_MAX } from '../../base/limits.js';
 
-/** Partitions that one call of FetchOffsets names. */
+/** Maximum number of partitions in one FetchOffsets or CommitOffsets request. */
 const PARTITIONS_A_CALL = 1_000;
 
-/** Partitions that are asked for their bounds at the same time. */
+/** Maximum number of partitions whose earliest and latest offsets are requested concurrently. */
 const BOUNDS_AT_ONCE = 32;
 
 interface ListFlags {
@@ -35,34 +35,36 @@ export function addOffsetsCommand(program: Command, io: CliIo): void {
     .description('Show and reset the committed offsets of consumer groups.');
   withClientFlags(offsets.command('list'))
     .description(
-      'Show what a consumer group has committed, and how far it lags behind; without a group, all of them.',
+      "Show a consumer group's committed offsets and lag. Without a group, show a summary of all groups.",
     )
-    .argument('[group]', 'name of the consumer group')
-    .option('--topic <topic>', 'only the partitions of this topic (default: of all)')
+    .argument('[group]', 'consumer group name')
+    .option('--topic <topic>', 'show only this topic (default: all topics)')
     .action((group: string | undefined, { topic }: ListFlags, command: Command) => {
       if (group === undefined && topic !== undefined)
-        command.error('error: --topic needs the name of a group');
+        command.error('error: --topic requires a consumer group name');
       return withClient(io, command, (context) =>
         group === undefined ? listGroups(context) : listOffsets(context, group, topic),
       );
     });
   withClientFlags(offsets.command('reset'))
-    .description('Set where a consumer group goes on, and fence the member that reads now.')
-    .argument('<group>', 'name of the consumer group')
-    .requiredOption('--topic <topic>', 'name of the topic')
-    .option('--partition <n>', 'only this partition (default: all)', integer(0, INT32_MAX))
+    .description("Reset a group's committed offsets and fence its active consumers.")
+    .argument('<group>', 'consumer group name')
+    .requiredOption('--topic <topic>', 'topic name')
+    .option('--partition <n>', 'reset only this partition (default: all)', integer(0, INT32_MAX))
     .requiredOption(
       '--to <earliest|latest|n|@time>',
-      'the next offset that the group will read; @ and a time: the first record since then',
+      'next offset for the group to read; @TIME selects the first record at or after TIME',
       offsetOrMoment,
     )
-    .option('--dry-run', 'show what would be set, and set nothing')
+    .option('--dry-run', 'show the new offsets without committing them')
     .action((group: string, flags: ResetFlags, command: Command) =>
       withClient(io, command, (context) => reset(context, group, flags)),
     );
 }
 
-/** What all consumer groups have committed, and how far each lags behind. */
+/**
+ * Prints the partition count, total lag and last commit time of every consumer group that has committed offsets.
+ */
 async function listGroups({ io, client, print }: Context): Promise<void> {
   const committed = (await client.admin.listGroups()).filter(({ partitionCount }) => partitionCount > 0);
   const groups = committed.map((each) => ({
@@ -94,16 +96,19 @@ async function listOffsets(
     sections: [offsetSection(offsets)],
     prose: offsets.length === 0 ? '' : undefined,
   });
-  // On stderr: in a pipe, and for a terminal in place of an empty table, that is all there is to see.
+  // Explain the empty result on stderr, because stdout shows no table.
   if (offsets.length === 0)
     await io.stderr.write(
-      `group ${group} has no committed offsets${topic === undefined ? '' : ` in ${topic}`}\n`,
+      `group ${group} has no committed offsets${topic === undefined ? '' : ` for topic ${topic}`}\n`,
     );
 }
 
 type ShownOffset = Awaited<ReturnType<typeof withLag>>[number];
 
-/** As JSON has them, with where each partition begins and ends. */
+/**
+ * Converts committed offsets to their JSON format, adding each partition's log start offset, high watermark and
+ * lag.
+ */
 export function withLag(client: BellwetherClient, stored: readonly StoredOffset[]) {
   return inTurns(stored, BOUNDS_AT_ONCE, async (each) => {
     const { logStart, highWatermark } = await boundsOf(client, each);
@@ -113,7 +118,7 @@ export function withLag(client: BellwetherClient, stored: readonly StoredOffset[
       committed_offset: each.offset,
       log_start_offset: logStart,
       high_watermark: highWatermark,
-      // What was deleted is not to be read any more.
+      // Records below the log start offset have been deleted, so they do not count as lag.
       lag: Math.max(0, highWatermark - Math.max(each.offset, logStart)),
       generation: each.generation ?? null,
       committed_at: new Date(each.committedAtMs).toISOString(),
@@ -138,9 +143,9 @@ const LIST_HEAD = [
 ] as const;
 
 /**
- * Each partition is claimed with the next generation, so of two resets at the same time one wins, and the
- * member that reads now is refused from then on. A group that counts no generations cannot be fenced: it would
- * be locked out for ever.
+ * Resets a group's committed offsets. Each partition is claimed with the next generation, so only one of two
+ * concurrent resets succeeds and later commits from the current consumer are rejected. A group that commits without
+ * generations is not fenced, because that would lock it out permanently.
  */
 async function reset({ io, client, print }: Context, group: string, flags: ResetFlags): Promise<void> {
   const { topic, partition, to, dryRun = false } = flags;
@@ -156,12 +161,12 @@ async function reset({ io, client, print }: Context, group: string, flags: Reset
   });
   if (planned.some(({ from, generation }) => from !== undefined && generation === undefined)) {
     await io.stderr.write(
-      `${group} counts no generations in ${topic}: stop its members first, or they may set the offsets back\n`,
+      `group ${group} commits to ${topic} without generations and cannot be fenced: stop its consumers first, or they may overwrite the new offsets\n`,
     );
   }
   if (planned.every(({ from }) => from === undefined)) {
     await io.stderr.write(
-      `${group} has committed nothing in ${topic} so far: "group list" shows which groups there are\n`,
+      `group ${group} has no committed offsets for topic ${topic} yet: run "group list" to check the group name\n`,
     );
   }
   for (const [generation, offsets] of dryRun ? [] : byGeneration(planned)) {
@@ -179,7 +184,9 @@ async function reset({ io, client, print }: Context, group: string, flags: Reset
   await print({ document: { group, dry_run: dryRun, offsets }, sections: [{ name: 'offset', head, rows }] });
 }
 
-/** One call for all partitions that get the same generation, split as a call allows. */
+/**
+ * Groups partitions into commit requests, each with one generation and at most `PARTITIONS_PER_REQUEST` partitions.
+ */
 function byGeneration<P extends { readonly generation: number | undefined }>(
   planned: readonly P[],
 ): [number | undefined, P[]][] {
@@ -222,17 +229,22 @@ async function boundsOf(client: BellwetherClient, ref: PartitionRef) {
   return { logStart: earliest.offset, highWatermark: latest.offset };
 }
 
-/** @throws BellwetherError OFFSET_OUT_OF_RANGE for an offset at which nobody can read on. */
+/**
+ * Resolves the value of `--to` to an offset.
+ *
+ * @throws BellwetherError OFFSET_OUT_OF_RANGE if the offset is below the log start offset or above the high
+ * watermark.
+ */
 async function targetOf(client: BellwetherClient, ref: PartitionRef, to: ResetFlags['to']): Promise<number> {
   if (typeof to !== 'number') return (await client.listOffsets(ref, to)).offset;
   const bounds = await boundsOf(client, ref);
   if (to >= bounds.logStart && to <= bounds.highWatermark) return to;
-  throw offsetOutOfRange(ref, to, bounds, '; nothing was reset');
+  throw offsetOutOfRange(ref, to, bounds, '; no offsets were reset');
 }
 
 function unknownPartition(topic: string, partition: number | undefined): BellwetherError {
   const name = `${topic}/${partition ?? ''}`;
-  return new BellwetherError('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${name}`, {
+  return new BellwetherError('UNKNOWN_TOPIC_OR_PARTITION', `partition ${name} does not exist`, {
     metadata: { topic, partition: String(partition ?? '') },
   });
 }

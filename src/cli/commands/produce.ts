@@ -1,4 +1,4 @@
-/** `bellwether produce TOPIC [FILE]`: appends the lines of stdin or of a file, one record a line. */
+/** `bellwether produce TOPIC [FILE]`: produces one record for each line of stdin or a file. */
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import { partitionForKey } from '../../client/index.js';
@@ -29,25 +29,34 @@ interface ProduceFlags {
 
 export function addProduceCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('produce'))
-    .description('Append the lines of stdin or of a file, one record a line, until its end or Ctrl-C.')
-    .argument('<topic>', 'name of the topic')
+    .description('Produce one record for each line of stdin or a file, until the end of the input or Ctrl-C.')
+    .argument('<topic>', 'topic name')
     .argument('[file]', 'file to read instead of stdin', nonEmpty)
     .option(
       '-p, --partition <n>',
-      'partition to append to (default: by key; without a key in turns)',
+      'partition to write to (default: by key hash, or round-robin for records without a key)',
       integer(0, INT32_MAX),
     )
     .option(
       '-K, --key-delimiter <c>',
-      'what separates key and value; a line without it has no key; \\t \\n \\0 \\xHH as in consume -f (default: no keys)',
+      'delimiter between key and value; a line without it has no key; supports \\t \\n \\0 \\xHH (default: no keys)',
       delimiter,
     )
     .option('-H, --header <name=value>', 'add a header to each record; may be repeated', headers)
-    .addOption(new Option('-z, --compress <codec>', 'compress the batches').choices(['none', 'gzip', 'zstd']))
-    .option('-Z, --null-empty', 'append an empty key or value as null')
-    .option('-q, --quiet', 'say nothing on stderr')
     .addOption(
-      new Option('--acks <acks>', 'wait for nothing, the disk of the leader, or a quorum')
+      new Option('-z, --compress <codec>', 'compression codec for record batches').choices([
+        'none',
+        'gzip',
+        'zstd',
+      ]),
+    )
+    .option('-Z, --null-empty', 'send empty keys and values as null')
+    .option('-q, --quiet', 'suppress progress and summary messages')
+    .addOption(
+      new Option(
+        '--acks <acks>',
+        "acknowledgement to wait for: none (0), the leader's fsync (1) or a quorum's fsync (all)",
+      )
         .choices(['0', '1', 'all'])
         .default('all'),
     )
@@ -57,7 +66,10 @@ export function addProduceCommand(program: Command, io: CliIo): void {
     });
 }
 
-/** However it ends it says first what has been appended, and what became of the rest. */
+/**
+ * Produces the input lines. Always prints how many records were appended and how many were not, even if it then
+ * throws.
+ */
 async function produceLines(
   context: Context,
   topic: string,
@@ -68,11 +80,11 @@ async function produceLines(
   const acks: Acks = flags.acks === 'all' ? 'all' : flags.acks === '1' ? 1 : 0;
   const { compress: compression = 'none', header, quiet } = flags;
   const sender = new RecordSender(client, topic, { acks, deliveryTimeoutMs: timeoutMs, compression });
-  // Progress would be drawn over what a person types.
+  // Disable the status line if stdin is a terminal, because it would overwrite the typed input.
   const status = new StatusLine(source.isStdinTty === true ? { ...io.stderr, isTty: false } : io.stderr);
   const say = (text: string): Promise<void> =>
     quiet === true ? Promise.resolve() : io.stderr.write(`${text}\n`);
-  if (source.isStdinTty === true) await say('One record a line; Ctrl-D ends the input.');
+  if (source.isStdinTty === true) await say('Enter one record per line. Press Ctrl-D to finish.');
   const stop = stopSignal();
   let isCut = false;
   const over = Promise.race([stop.received, sender.failed]).then(() => {
@@ -100,7 +112,7 @@ async function produceLines(
     if (sender.failure !== undefined) throw sender.failure;
   } catch (error) {
     await sender.end().catch(() => undefined);
-    // Not even a closed output may hide why the rest was not appended.
+    // Ignore a failure to print the summary, such as a closed pipe, so that the original error is reported.
     await tell().catch(() => undefined);
     throw error;
   } finally {
@@ -109,16 +121,18 @@ async function produceLines(
   await tell();
 }
 
-/** "12 records (345 bytes) appended", and what became of others. */
+/** Returns a summary such as "12 records (345 bytes) appended", followed by the counts of any failed records. */
 function summary({ counts }: RecordSender): string {
   const { appended, appendedBytes, unknown, notApplied } = counts;
   const parts = [`${counted(appended, 'record')} (${counted(appendedBytes, 'byte')}) appended`];
-  if (unknown > 0) parts.push(`${unknown} of unknown outcome`);
+  if (unknown > 0) parts.push(`${unknown} with unknown outcome`);
   if (notApplied > 0) parts.push(`${notApplied} not appended`);
   return parts.join(', ');
 }
 
-/** The input up to its end, or to the signal: the whole lines that were read by then are still appended. */
+/**
+ * Yields input chunks until the input ends or `stopped` resolves. Complete lines read by then are still produced.
+ */
 async function* untilStopped(
   input: AsyncIterable<Uint8Array>,
   stopped: Promise<unknown>,
@@ -134,7 +148,7 @@ async function* untilStopped(
   }
 }
 
-/** What a line of the input becomes. */
+/** The key and value parsed from one input line. */
 interface LineRecord {
   readonly key?: Uint8Array | undefined;
   readonly value: Uint8Array | undefined;
@@ -142,11 +156,11 @@ interface LineRecord {
 
 type Assign = (records: readonly LineRecord[]) => Map<number, LineRecord[]>;
 
-/** Says to which partition each record of a batch goes. */
+/** Returns a function that groups a batch of records by target partition. */
 async function assigner({ client }: Context, topic: string, fixed: number | undefined): Promise<Assign> {
   if (fixed !== undefined) return (records) => new Map([[fixed, [...records]]]);
   const count = (await client.admin.describeTopic(topic)).partitions.length;
-  // Short runs one after the other would all write to the first partition.
+  // Start at a random partition. Otherwise repeated short runs would all write to the same partition.
   let turn = Math.floor(Math.random() * count);
   return (records) => {
     turn = (turn + 1) % count;

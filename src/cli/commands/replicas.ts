@@ -1,4 +1,6 @@
-/** `bellwether topic reassign` and `topic delete-records`: what moves or deletes the data of a partition. */
+/**
+ * `bellwether topic reassign` and `topic delete-records`: move a partition's replicas or delete its oldest records.
+ */
 import type { Command } from 'commander';
 import { brokerNames, integer } from '../base/arguments.js';
 import { withClient, withClientFlags } from '../base/client-command.js';
@@ -20,14 +22,14 @@ interface DeleteFlags {
 
 export function addReassign(topic: Command, io: CliIo): void {
   withWaitFlags(withClientFlags(topic.command('reassign')))
-    .description('Move the replicas of a partition to other brokers, while it is written and read.')
-    .argument('<topic>', 'name of the topic')
-    .argument('<partition>', 'number of the partition, from 0', integer(0, INT32_MAX))
-    .option('--replicas <id,...>', 'where they are to be, the preferred leader first', brokerNames)
-    .option('--cancel', 'move them back to where they were before the reassignment')
+    .description("Move a partition's replicas to other brokers while the partition stays online.")
+    .argument('<topic>', 'topic name')
+    .argument('<partition>', 'partition number, starting at 0', integer(0, INT32_MAX))
+    .option('--replicas <id,...>', 'target brokers; the first is the preferred leader', brokerNames)
+    .option('--cancel', 'cancel the reassignment in progress and restore the previous replicas')
     .action((name: string, partition: number, flags: ReassignFlags, command: Command) => {
       if ((flags.replicas === undefined) !== (flags.cancel === true)) {
-        command.error('error: exactly one of --replicas and --cancel is needed');
+        command.error('error: specify exactly one of --replicas and --cancel');
       }
       return withClient(io, command, (context) => reassign(context, { topic: name, partition }, flags));
     });
@@ -35,10 +37,14 @@ export function addReassign(topic: Command, io: CliIo): void {
 
 export function addDeleteRecords(topic: Command, io: CliIo): void {
   withClientFlags(topic.command('delete-records'))
-    .description('Delete the oldest records of a partition. There is no way back.')
-    .argument('<topic>', 'name of the topic')
-    .argument('<partition>', 'number of the partition, from 0', integer(0, INT32_MAX))
-    .requiredOption('--before <offset>', 'delete the records below it; "latest" deletes all', offsetOrLatest)
+    .description('Delete the oldest records of a partition. This cannot be undone.')
+    .argument('<topic>', 'topic name')
+    .argument('<partition>', 'partition number, starting at 0', integer(0, INT32_MAX))
+    .requiredOption(
+      '--before <offset>',
+      'delete the records below this offset; "latest" deletes all records',
+      offsetOrLatest,
+    )
     .action((name: string, partition: number, { before }: DeleteFlags, command: Command) =>
       withClient(io, command, async (context) => {
         const { logStartOffset } = await context.client.admin.deleteRecords(
@@ -65,9 +71,15 @@ async function reassign(context: Context, ref: PartitionRef, flags: ReassignFlag
       const moving = (await client.admin.listReassignments()).find((each) => isOf(each, ref));
       const now = await replicasOf(context, ref);
       if (moving?.target !== undefined) return { done: false, text: await progressOf(context, moving) };
-      // The broker that answers may not have heard of the change yet: the replicas must be those asked for.
+      // The responding broker may not know about the reassignment yet, so also compare the replicas with the
+      // target.
       const done = replicas === undefined || now.join() === replicas.join();
-      return { done, text: done ? `${name} is on ${now.join()}` : `${name} is about to move` };
+      return {
+        done,
+        text: done
+          ? `${name} has replicas ${now.join()}`
+          : `waiting for the reassignment of ${name} to start`,
+      };
     });
   }
   const moving = (await client.admin.listReassignments()).find((each) => isOf(each, ref));
@@ -86,12 +98,12 @@ async function replicasOf(
   return partitions.find((each) => each.partition === partition)?.replicas ?? [];
 }
 
-/** Who votes and who learns, and how far those that learn are behind. */
+/** Returns the progress text for a reassignment: its voters, its learners and each learner's lag. */
 async function progressOf({ client }: Context, moving: Reassignment): Promise<string> {
   const { topic, partition, target = [], voters, learners } = moving;
-  const text = `${topic}/${partition} moves to ${target.join()}: voters ${voters.join()}`;
+  const text = `reassigning ${topic}/${partition} to ${target.join()}: voters ${voters.join()}`;
   if (learners.length === 0) return text;
-  // Only a picture for people: while a new leader is elected the lag is not known.
+  // The lag is only informational and is unavailable during a leader election, so ignore errors.
   const replication = await client.admin.describeReplication(moving).catch(() => undefined);
   const lags = learners.map((id) => {
     const member = replication?.members.find(({ broker }) => broker === id);

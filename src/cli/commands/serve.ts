@@ -1,4 +1,4 @@
-/** `bellwether serve`: one broker, until it is told to stop. */
+/** `bellwether serve`: runs one broker until it receives a termination signal. */
 import type { Command } from 'commander';
 import { DEFAULT_CLUSTER_NAME, logLevel } from '../../base/config.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -16,61 +16,81 @@ import { DamagedSegmentError } from '../../storage/format/damaged-segment-error.
 export function addServeCommand(program: Command, io: CliIo): void {
   program
     .command('serve')
-    .description('Run one broker until Ctrl-C or SIGTERM; after SIGTERM it hands over what it leads first.')
+    .description(
+      'Run one broker until Ctrl-C or SIGTERM. On SIGTERM, the broker transfers its partition leadership before it exits.',
+    )
     .option(
       '--config <file>',
-      'settings as JSON, by the names of these flags; flags and BELLWETHER_... go before it',
+      'JSON config file with these flag names as keys; flags and BELLWETHER_* variables take precedence',
     )
-    .option('--check', 'only check the settings, and show them with where each comes from')
-    .option('--id <name>', 'name of this broker, unique in the cluster')
-    .option('--listen <host:port>', 'where clients reach it')
-    .option('--peer-listen <host:port>', 'where the other brokers reach it')
-    .option('--peers <id=host:port,...>', 'every broker and its --peer-listen; with --join, some of them')
-    .option('--data <dir>', 'folder for its data; one broker each')
-    .option('--join', 'join an existing cluster instead of beginning one with --peers')
-    .option('--advertise <host:port>', 'address that clients are told (default: --listen)')
+    .option('--check', 'validate the settings, print each value and its source, and exit')
+    .option('--id <name>', 'broker ID, unique in the cluster')
+    .option('--listen <host:port>', 'listener address for gRPC clients')
+    .option('--peer-listen <host:port>', 'listener address for inter-broker traffic')
+    .option(
+      '--peers <id=host:port,...>',
+      'IDs and --peer-listen addresses of all brokers; with --join, a subset is enough',
+    )
+    .option('--data <dir>', 'data directory; each broker needs its own')
+    .option('--join', 'join an existing cluster instead of bootstrapping a new one from --peers')
+    .option('--advertise <host:port>', 'address advertised to gRPC clients (default: --listen)')
     .option(
       '--kafka-listen <host:port[+]>',
-      "where Kafka's clients reach it, with + at that port or the next free one (default: nowhere)",
+      'listener address for Kafka clients; with +, use the next free port if this one is in use (default: disabled)',
     )
-    .option(
-      '--kafka-advertise <host:port>',
-      "address that Kafka's clients are told (default: --kafka-listen)",
-    )
+    .option('--kafka-advertise <host:port>', 'address advertised to Kafka clients (default: --kafka-listen)')
     .option(
       '--outside-listen <host:port>',
-      'where clients reach it from outside of the network that the brokers share, as that of containers',
+      "listener address for gRPC clients outside the brokers' network, such as a container network",
     )
-    .option('--outside-advertise <host:port>', 'address that those are told (default: --outside-listen)')
-    .option('--kafka-outside-listen <host:port>', "the same for Kafka's clients")
-    .option('--kafka-outside-advertise <host:port>', '(default: --kafka-outside-listen)')
-    .option('--tls-dir <dir>', 'speak TLS with the ca.crt, broker.crt and broker.key in this folder')
-    .option('--require-tls', 'do not start where other machines would reach it without TLS')
-    .option('--allow-plaintext', 'with --tls-dir: take callers without TLS too, while a cluster moves to it')
+    .option(
+      '--outside-advertise <host:port>',
+      'address advertised to external gRPC clients (default: --outside-listen)',
+    )
+    .option(
+      '--kafka-outside-listen <host:port>',
+      "listener address for Kafka clients outside the brokers' network",
+    )
+    .option(
+      '--kafka-outside-advertise <host:port>',
+      'address advertised to external Kafka clients (default: --kafka-outside-listen)',
+    )
+    .option('--tls-dir <dir>', 'enable TLS with the ca.crt, broker.crt and broker.key in this directory')
+    .option('--require-tls', 'fail to start if a non-loopback listener would accept plaintext connections')
+    .option('--allow-plaintext', 'with --tls-dir, also accept plaintext connections while migrating to TLS')
     .option(
       '--http-listen <host:port[+]|off>',
-      'where probes, metrics and the console are served, with + as above (default 127.0.0.1:9701+)',
+      'listener address for probes, metrics and the console; with +, use the next free port if this one is in use (default 127.0.0.1:9701+)',
     )
-    .option('--console <off|read|manage>', 'what people may do in the console (default read)')
-    .option('--console-hosts <name,...>', 'further names by which browsers call it, as behind a proxy')
-    .option('--default-partitions <n>', 'partitions of a topic that is created without a number (default 1)')
-    .option('--cluster <name>', `guards against mixing data folders (default ${DEFAULT_CLUSTER_NAME})`)
+    .option('--console <off|read|manage>', 'access level of the web console (default read)')
+    .option(
+      '--console-hosts <name,...>',
+      'additional host names that the console accepts, such as the name of a reverse proxy',
+    )
+    .option('--default-partitions <n>', 'default number of partitions for new topics (default 1)')
+    .option(
+      '--cluster <name>',
+      `cluster name; a data directory with a different name is rejected (default ${DEFAULT_CLUSTER_NAME})`,
+    )
     .option('--rack <name>', 'rack or zone of this broker')
     .option(
       '--admins <user,...>',
-      'users who may do everything; others may do what was granted (default: everybody)',
+      'enable authorization with these super users; other users need grants (default: authorization disabled)',
     )
     .option('--leader-balance <on|off>', LEADER_BALANCE.help)
     .option('--leader-balance-cool-down-ms <ms>', LEADER_BALANCE.coolDownHelp)
-    .option('--retention-check-ms <ms>', 'pause between two looks for records to delete (default 60000)')
+    .option('--retention-check-ms <ms>', 'interval between retention checks (default 60000)')
     .option(
       '--disk-reserve-bytes <n>',
-      'records are refused while less of the disk is free (default 268435456)',
+      'reject produce requests while free disk space is below this size (default 268435456)',
     )
-    .option('--feature-level <n>', 'highest feature level that it may know, so that an upgrade can be undone')
+    .option(
+      '--feature-level <n>',
+      'highest feature level that this broker supports; set it to keep an upgrade reversible',
+    )
     .option(
       '--feature-level-delay-ms <ms>',
-      'how long after the last broker was upgraded the level rises (default 600000)',
+      'delay between upgrading the last broker and raising the feature level (default 600000)',
     )
     .action((flags: Readonly<Record<string, unknown>>, command: Command) => serve(io, flags, command));
 }
@@ -91,7 +111,7 @@ async function serve(io: CliIo, flags: Readonly<Record<string, unknown>>, comman
   const launcher = launcherEnd();
   let bound: BoundBroker | undefined;
   const onHangUp = (): void => {
-    log('info', 'got SIGHUP: looks at its certificates, and goes on; SIGTERM stops it');
+    log('info', 'got SIGHUP: reloading TLS certificates; send SIGTERM to stop the broker');
     void bound?.reloadCertificates();
   };
   process.on('SIGHUP', onHangUp);
@@ -125,7 +145,7 @@ async function serve(io: CliIo, flags: Readonly<Record<string, unknown>>, comman
     });
     const signal = await Promise.race([stopped, failed]);
     log('info', 'stopping', { signal });
-    // Ctrl-C ends a whole cluster at once as a rule, where nobody is left to take over.
+    // Skip the leadership transfer on SIGINT. Ctrl-C usually stops the whole cluster, so no broker could take over.
     if (signal === 'SIGTERM') log('info', 'handed over', { ledStill: await running.drain() });
   } catch (error) {
     const end = hasServed ? removedText(error) : undefined;
@@ -139,17 +159,20 @@ async function serve(io: CliIo, flags: Readonly<Record<string, unknown>>, comman
   }
 }
 
-/** A broker that another process forked, as `up` does, ends with that process, however that ends. */
+/**
+ * Watches for the exit of a parent process, such as `up`, that spawned this broker with an IPC channel. `ended`
+ * resolves when the parent exits for any reason, so that the broker is not orphaned.
+ */
 function launcherEnd(): { readonly ended: Promise<string>; dispose(): void } {
   let notify: () => void = () => undefined;
   const ended = new Promise<string>((resolve) => {
-    notify = () => resolve('the process that started it has ended');
+    notify = () => resolve('parent process exited');
   });
   if (process.connected) process.once('disconnect', notify);
   return {
     ended,
     dispose() {
-      // Without a listener the channel keeps no process alive.
+      // The IPC channel keeps the process alive only while it has a listener.
       process.off('disconnect', notify);
     },
   };
@@ -169,7 +192,11 @@ async function gathered(
   }
 }
 
-/** Looks at the settings and the certificates, and touches nothing. @throws BellwetherError TLS_FILES_UNUSABLE */
+/**
+ * Implements `--check`: validates the certificates and prints the settings without starting the broker.
+ *
+ * @throws BellwetherError TLS_FILES_UNUSABLE
+ */
 async function check(io: CliIo, { config, inForce, warnings }: GatheredSettings): Promise<void> {
   const { brokerFiles, readTlsFiles } = await import('../../security/tls-files.js');
   if (config.tlsDir !== undefined) await readTlsFiles(brokerFiles(config.tlsDir));

@@ -1,4 +1,4 @@
-/** `bellwether topic create|list|describe|alter|delete`; what moves or deletes data is in replicas.ts. */
+/** `bellwether topic create|list|describe|alter|delete`. `reassign` and `delete-records` are in replicas.ts. */
 import type { Command } from 'commander';
 import { configEntries, configNames, integer } from '../base/arguments.js';
 import { withClient, withClientFlags } from '../base/client-command.js';
@@ -10,9 +10,9 @@ import { addDeleteRecords, addReassign } from './replicas.js';
 import { BROKERS_MAX, PARTITIONS_MAX } from '../../base/limits.js';
 
 const CONFIG_HELP =
-  'set an entry of the configuration, such as retention_ms=86400000 (-1: no limit) or cleanup_policy=compact; may be repeated';
+  'set a topic config, such as retention_ms=86400000 (-1 for unlimited) or cleanup_policy=compact; may be repeated';
 
-/** How long the description of a topic waits for the sizes of its partitions, in milliseconds. */
+/** Maximum time in milliseconds that `topic describe` waits for partition sizes. */
 const SIZES_MS_MAX = 2_000;
 
 interface CreateFlags {
@@ -29,24 +29,25 @@ interface AlterFlags {
 export function addTopicCommand(program: Command, io: CliIo): void {
   const topic = program
     .command('topic')
-    .description('Create, list, describe, alter and delete topics; move replicas; delete records.');
+    .description('Create, list, describe, alter and delete topics; reassign replicas; delete records.');
   addCreate(topic, io);
   addList(topic, io);
   withClientFlags(topic.command('describe'))
-    .description('Show the partitions of a topic, their leaders, replicas and sizes, and its configuration.')
-    .argument('<topic>', 'name of the topic')
+    .description("Show a topic's configuration and the leader, replicas and size of each partition.")
+    .argument('<topic>', 'topic name')
     .action((name: string, _flags: unknown, command: Command) =>
       withClient(io, command, async (context) => {
         const topic = await context.client.admin.describeTopic(name);
         const sizes = context.client.admin.describeLogs(name, { timeoutMs: SIZES_MS_MAX });
-        // Brokers of 0.1.0 do not tell them, and the rest is worth showing without.
+        // Brokers of release 0.1.0 do not report partition sizes. If the request fails, print the topic without
+        // them.
         await printTopic(context, topic, await sizes.catch((): LogSummary[] => []));
       }),
     );
   addAlter(topic, io);
   withClientFlags(topic.command('delete'))
-    .description('Delete a topic with all its records. There is no way back.')
-    .argument('<topic>', 'name of the topic')
+    .description('Delete a topic and all its records. This cannot be undone.')
+    .argument('<topic>', 'topic name')
     .action((name: string, _flags: unknown, command: Command) =>
       withClient(io, command, async ({ client, print }) => {
         await client.admin.deleteTopic(name);
@@ -61,7 +62,7 @@ export function addTopicCommand(program: Command, io: CliIo): void {
 function addCreate(topic: Command, io: CliIo): void {
   withClientFlags(topic.command('create'))
     .description('Create a topic.')
-    .argument('<topic>', 'name of the topic: 1 to 249 characters of [a-zA-Z0-9._-]')
+    .argument('<topic>', 'topic name: 1 to 249 characters from [a-zA-Z0-9._-]')
     .option(
       '--partitions <n>',
       `number of partitions: 1 to ${PARTITIONS_MAX} (default: the brokers' --default-partitions)`,
@@ -69,7 +70,7 @@ function addCreate(topic: Command, io: CliIo): void {
     )
     .option(
       '--replication-factor <n>',
-      `replicas of each: 1 to ${BROKERS_MAX} (default 3, or the number of brokers if smaller)`,
+      `replicas per partition: 1 to ${BROKERS_MAX} (default 3, or the number of brokers if smaller)`,
       integer(1, BROKERS_MAX),
     )
     .option('--config <name=value>', CONFIG_HELP, configEntries)
@@ -88,12 +89,12 @@ function addCreate(topic: Command, io: CliIo): void {
 
 function addAlter(topic: Command, io: CliIo): void {
   withClientFlags(topic.command('alter'))
-    .description('Change the configuration of a topic, and show what is in force then.')
-    .argument('<topic>', 'name of the topic')
+    .description("Change a topic's configuration and show the resulting values.")
+    .argument('<topic>', 'topic name')
     .option('--config <name=value>', CONFIG_HELP, configEntries)
-    .option('--reset <name>', 'give the entry back to its default; may be repeated', configNames)
+    .option('--reset <name>', 'reset a topic config to its default; may be repeated', configNames)
     .action((name: string, { config, reset }: AlterFlags, command: Command) => {
-      if (config === undefined && reset === undefined) command.error('error: --config or --reset is needed');
+      if (config === undefined && reset === undefined) command.error('error: specify --config or --reset');
       return withClient(io, command, async ({ client, print }) => {
         const change = { ...(config && { set: config }), ...(reset && { reset }) };
         const entries = await client.admin.alterTopicConfig(name, change);
@@ -105,7 +106,7 @@ function addAlter(topic: Command, io: CliIo): void {
 
 function addList(topic: Command, io: CliIo): void {
   withClientFlags(topic.command('list'))
-    .description('List the topics, ordered by name.')
+    .description('List all topics, sorted by name.')
     .action((_flags: unknown, command: Command) =>
       withClient(io, command, async ({ client, print }) => {
         const topics = (await client.admin.listTopics()).map((summary) => ({

@@ -1,4 +1,6 @@
-/** `bellwether transfer TOPIC PARTITION`: hands leadership over from whoever has it. */
+/**
+ * `bellwether transfer TOPIC PARTITION`: transfers a partition's leadership from the current leader to a follower.
+ */
 import type { Command } from 'commander';
 import { integer, nonEmpty } from '../base/arguments.js';
 import { withClient, withClientFlags } from '../base/client-command.js';
@@ -13,10 +15,10 @@ interface TransferFlags extends MoveFlags {
 
 export function addTransferCommand(program: Command, io: CliIo): void {
   withMoveFlags(withClientFlags(program.command('transfer')))
-    .description('Have the leader of a partition hand over; answers when the new one leads.')
-    .argument('<topic>', 'name of the topic')
-    .argument('<partition>', 'number of the partition, from 0', integer(0, INT32_MAX))
-    .option('--to <id>', 'broker that should lead (default: the best follower)', nonEmpty)
+    .description("Transfer a partition's leadership to a follower and wait for the new leader.")
+    .argument('<topic>', 'topic name')
+    .argument('<partition>', 'partition number, starting at 0', integer(0, INT32_MAX))
+    .option('--to <id>', 'broker to become the leader (default: the best eligible follower)', nonEmpty)
     .action((topic: string, partition: number, flags: TransferFlags, command: Command) =>
       withClient(io, command, async (context) => {
         const { to: target, expectedTerm, maxBlockMs } = flags;

@@ -1,4 +1,4 @@
-/** `bellwether up`: a local cluster of broker processes, until Ctrl-C. */
+/** `bellwether up`: runs a local cluster of broker processes until Ctrl-C. */
 
 import { join } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
@@ -15,11 +15,11 @@ import { stopSignal } from '../base/stop-signal.js';
 import { introduce, lossText, noneLeft, type UpState } from '../launch/up-report.js';
 import { COOL_DOWN_MS_MAX, PARTITIONS_MAX } from '../../base/limits.js';
 
-/** How long the cluster may take until every broker serves. */
+/** Maximum time to wait for all brokers to start serving. */
 const START_TIMEOUT_MS = 30_000;
-/** How long a start says nothing. */
+/** Time after which a slow startup prints a notice. */
 const QUIET_MS = 3_000;
-/** How long its partitions may take then to elect leaders. */
+/** Maximum time to wait for partition leaders to be elected after the brokers have started. */
 const ELECT_TIMEOUT_MS = 10_000;
 const PORT_MAX = 65_000;
 
@@ -46,45 +46,47 @@ export function addUpCommand(program: Command, io: CliIo): void {
   const { brokers, clientPort, peerPort, kafkaPort, httpPort, data } = LOCAL_CLUSTER;
   program
     .command('up')
-    .description('Run a local cluster, one process for each broker, until Ctrl-C.')
+    .description('Run a local cluster with one process per broker, until Ctrl-C.')
     .option('--brokers <n>', 'number of brokers: 1 to 7', integer(1, 7), brokers)
-    .option('--port <n>', 'port of the first broker for clients', integer(1, PORT_MAX), clientPort)
-    .option('--peer-port <n>', 'port of the first broker for the others', integer(1, PORT_MAX), peerPort)
+    .option('--port <n>', 'gRPC client port of the first broker', integer(1, PORT_MAX), clientPort)
+    .option('--peer-port <n>', 'inter-broker port of the first broker', integer(1, PORT_MAX), peerPort)
     .option(
       '--kafka-port <n>',
-      `port of the first broker for Kafka's clients, or the next free one (default: ${kafkaPort})`,
+      `Kafka port of the first broker; uses the next free port if this one is in use (default: ${kafkaPort})`,
       integer(1, PORT_MAX),
     )
     .option(
       '--http-port <n>',
-      `port of the first broker for probes and metrics, or the next free one (default: ${httpPort})`,
+      `HTTP port of the first broker for probes, metrics and the console; uses the next free port if this one is in use (default: ${httpPort})`,
       integer(1, PORT_MAX),
     )
-    .option('--data <dir>', 'folder for the data', nonEmpty, data)
-    .option('--topic <name[:partitions]>', 'topic to create unless it exists; may be repeated', topicFlag)
-    .option('--tls', 'speak TLS, with certificates that are made in the folder of the data')
+    .option('--data <dir>', "parent directory of the brokers' data directories", nonEmpty, data)
+    .option('--topic <name[:partitions]>', 'topic to create if it does not exist; may be repeated', topicFlag)
+    .option('--tls', 'enable TLS with certificates generated in the --data directory')
     .addOption(
       new Option(
         '--console <off|read|manage>',
-        'what people may do in the console (default manage: only this machine reaches it)',
+        'access level of the web console, which listens only on loopback (default manage)',
       ).choices(['off', 'read', 'manage']),
     )
     .option('--leader-balance <on|off>', LEADER_BALANCE.help, onOrOff)
     .option('--leader-balance-cool-down-ms <ms>', LEADER_BALANCE.coolDownHelp, integer(0, COOL_DOWN_MS_MAX))
     .action((flags: Flags, command: Command) => {
       if (Math.abs(flags.port - flags.peerPort) < flags.brokers) {
-        command.error(`error: --port and --peer-port overlap: each broker takes one port of both ranges`);
+        command.error(
+          `error: the port ranges of --port and --peer-port overlap: each broker uses one port from each range`,
+        );
       }
       if (flags.tls !== true && (io.env['BELLWETHER_ADMINS'] ?? '') !== '') {
         command.error(
-          'error: BELLWETHER_ADMINS puts rights in force, and nobody could show who they are yet: add --tls, or create users first',
+          'error: BELLWETHER_ADMINS enables authorization, but no client could authenticate yet: add --tls, or create users first',
         );
       }
       return up(io, flags);
     });
 }
 
-/** The first failure of the cluster, for whoever waits. */
+/** Records the first fatal error of the local cluster and exposes it as a rejected promise and an abort signal. */
 class Failure {
   readonly #abort = new AbortController();
   readonly happened: Promise<never>;
@@ -135,14 +137,15 @@ async function up(io: CliIo, flags: Flags): Promise<void> {
     onEnded: (broker, end) => {
       if (started) void say(lossText(broker, end, cluster.running));
       else ends.set(broker.id, end);
-      // The cluster may have grown and shrunk since the last start: it must not need all who began it.
+      // Membership may have changed since the last run, so an initial broker that has been removed does not fail
+      // the startup.
       const isMissed = !started && !broker.isFurther && !saysNoMember(end);
       if (isMissed || (!started && cluster.running.length === 0)) failure.report(startFailed(broker.id, end));
       if (cluster.running.length === 0) failure.report(noneLeft());
     },
   });
   const waits = setTimeout(() => {
-    void io.stderr.write(`bellwether: the brokers are starting; their data is in ${flags.data}\n`);
+    void io.stderr.write(`bellwether: waiting for the brokers to start; their data is in ${flags.data}\n`);
   }, QUIET_MS);
   try {
     const ready = prepare(cluster, { ends, tls, topics: flags.topic ?? [], aborted: failure.signal });
@@ -163,18 +166,17 @@ async function up(io: CliIo, flags: Flags): Promise<void> {
 }
 
 interface Start {
-  /** Brokers that ended during the start. */
+  /** Brokers that exited during startup, by broker ID. */
   readonly ends: ReadonlyMap<string, BrokerEnd>;
-  /** What clients need; undefined without TLS. */
+  /** TLS files for clients. Undefined if TLS is disabled. */
   readonly tls: UserFiles | undefined;
   readonly topics: readonly Topic[];
   readonly aborted: AbortSignal;
 }
 
 /**
- * Waits until every broker of this cluster listens, then until the cluster has started, and creates the topics
- * that were asked for. The addresses are asked only when our own brokers listen there: before, another cluster
- * may answer.
+ * Waits for every broker to listen and for the cluster to start, then creates the requested topics. No request is
+ * sent until the spawned brokers are listening, because until then another cluster could respond on the same ports.
  */
 async function prepare(cluster: LocalCluster, { ends, tls, topics, aborted }: Start): Promise<UpState> {
   await cluster.listening;
@@ -203,13 +205,16 @@ async function prepare(cluster: LocalCluster, { ends, tls, topics, aborted }: St
   }
 }
 
-/** The usual port for something else, unless the brokers need it, or one soon behind it, themselves. */
+/**
+ * Returns the default base port `usual` for the Kafka or HTTP listeners. If that range overlaps the client or
+ * inter-broker ports, returns the first port above both of those ranges.
+ */
 function apartFrom({ brokers, port, peerPort }: Flags, usual: number): number {
   const isInUse = [port, peerPort].some((used) => Math.abs(used - usual) < brokers);
   return isInUse ? Math.max(port, peerPort) + brokers : usual;
 }
 
-/** What every broker is told besides its name and addresses. */
+/** Returns the `serve` arguments that are the same for all brokers. */
 function serveArgs(
   { console, leaderBalance, leaderBalanceCoolDownMs: coolDownMs }: Flags,
   consoleInEnvironment = 'manage',
@@ -219,7 +224,11 @@ function serveArgs(
   return coolDownMs === undefined ? args : [...args, '--leader-balance-cool-down-ms', String(coolDownMs)];
 }
 
-/** @throws BellwetherError when a broker that the cluster began with ended, though it is a member. */
+/**
+ * Checks whether the exit of a broker during startup is fatal.
+ *
+ * @throws BellwetherError if the broker is one of the initial brokers and is still a cluster member.
+ */
 function refuseStart({ brokers }: LocalCluster, metadata: ClusterMetadata, id: string, end: BrokerEnd): void {
   const isFurther = brokers.some((broker) => broker.id === id && broker.isFurther);
   const isMember = metadata.brokers.some((broker) => broker.id === id);

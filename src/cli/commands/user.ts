@@ -1,4 +1,7 @@
-/** `bellwether user add|remove|list` and `bellwether token create|revoke`: who may show who it is. */
+/**
+ * `bellwether user add|remove|list` and `bellwether token create|revoke`: manage users and their authentication
+ * tokens.
+ */
 import type { Command } from 'commander';
 import { integer, nonEmpty } from '../base/arguments.js';
 import { type Context, withClient, withClientFlags } from '../base/client-command.js';
@@ -6,18 +9,18 @@ import { BYTES_PER_SECOND_MIN } from '../../base/limits.js';
 import type { CliIo } from '../base/io.js';
 import { noteWhetherRightsHold } from './grant.js';
 
-const USER = ['<user>', 'name of the user', nonEmpty] as const;
+const USER = ['<user>', 'user name', nonEmpty] as const;
 
 export function addUserCommand(program: Command, io: CliIo): void {
   const user = program.command('user').description('Add, remove and list users.');
   withClientFlags(user.command('add'))
     .description(
-      'Add a user, without rights; "anonymous" is whoever shows neither a token nor a certificate.',
+      'Add a user with no permissions. The user "anonymous" represents clients without a token or certificate.',
     )
     .argument(...USER)
     .option(
       '--bytes-per-second <n>',
-      `slow it down beyond these at each broker: from ${BYTES_PER_SECOND_MIN}, or 0 for never (default)`,
+      `quota per broker in bytes per second: at least ${BYTES_PER_SECOND_MIN}, or 0 for unlimited (default)`,
       integer(0, Number.MAX_SAFE_INTEGER),
     )
     .action((name: string, { bytesPerSecond }: { readonly bytesPerSecond?: number }, command: Command) =>
@@ -29,7 +32,9 @@ export function addUserCommand(program: Command, io: CliIo): void {
       }),
     );
   withClientFlags(user.command('remove'))
-    .description('Remove a user with its tokens and grants; what it has open ends.')
+    .description(
+      "Remove a user with its tokens and grants, and close the user's open streams and connections.",
+    )
     .argument(...USER)
     .action((name: string, _flags: unknown, command: Command) =>
       withClient(io, command, async (context) => {
@@ -38,7 +43,7 @@ export function addUserCommand(program: Command, io: CliIo): void {
       }),
     );
   withClientFlags(user.command('list'))
-    .description('Show all users with their tokens.')
+    .description('List all users with their token IDs and quotas.')
     .action((_flags: unknown, command: Command) => withClient(io, command, printUsers));
 }
 
@@ -61,24 +66,26 @@ async function printUsers(context: Context): Promise<void> {
 }
 
 export function addTokenCommand(program: Command, io: CliIo): void {
-  const token = program
-    .command('token')
-    .description('Create and revoke tokens, by which users show who they are.');
+  const token = program.command('token').description('Create and revoke authentication tokens.');
   withClientFlags(token.command('create'))
-    .description('Print a new token of a user. It cannot be shown again: redirect it into a file.')
+    .description(
+      'Create a token for a user and print it. The token is shown only once, so redirect it to a file.',
+    )
     .argument(...USER)
     .action((name: string, _flags: unknown, command: Command) =>
       withClient(io, command, async ({ client, print }) => {
         const { id, token } = await client.admin.createToken(name);
         const sections = [{ name: 'token', head: ['token'], rows: [[token]] }];
         await print({ document: { user: name, id, token }, sections, prose: `${token}\n` });
-        await io.stderr.write(`bellwether: token ${id} of ${name}; "token revoke ${name} ${id}" ends it\n`);
+        await io.stderr.write(
+          `bellwether: created token ${id} for user ${name}; run "token revoke ${name} ${id}" to revoke it\n`,
+        );
       }),
     );
   withClientFlags(token.command('revoke'))
-    .description('Revoke a token; what it has open ends.')
+    .description('Revoke a token and close the streams and connections that use it.')
     .argument(...USER)
-    .argument('<id>', 'id of the token, as "user list" shows it', nonEmpty)
+    .argument('<id>', 'token ID, as shown by "user list"', nonEmpty)
     .action((name: string, id: string, _flags: unknown, command: Command) =>
       withClient(io, command, async (context) => {
         await context.client.admin.revokeToken(name, id);

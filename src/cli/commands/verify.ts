@@ -1,4 +1,7 @@
-/** `bellwether verify`: writes and reads for a time, breaks the cluster meanwhile if told to, and judges what was seen. */
+/**
+ * `bellwether verify`: runs a produce and consume workload, optionally injects faults, and checks the history for
+ * anomalies.
+ */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { RECORDS_MAX, RECORDS_PER_PARTITION_MAX } from '../../verify/limits.js';
 import { FAULTS, type Fault } from '../../verify/fault-injection.js';
@@ -22,7 +25,7 @@ const RECORD_BYTES_MAX = 65_536;
 const EVERY_MIN_MS = 500;
 const EVERY_MAX_MS = 3_600_000;
 
-/** `--torment` is the first release's word for `--faults`. */
+/** `--torment` is a hidden alias for `--faults`, kept for compatibility with the first release. */
 interface GivenFaults {
   readonly torment?: readonly Fault[];
 }
@@ -41,18 +44,23 @@ interface Flags {
 export function addVerifyCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('verify'))
     .description(
-      'Write and read for a while, then check that every promise was kept. Exit code 1 if one was not.',
+      'Run a produce and consume workload, then check for lost, duplicated or reordered records. Exits with code 1 if a guarantee was violated.',
     )
-    .option('--brokers <host:port,...>', 'the cluster to verify; the same as --bootstrap', addresses)
-    .option('--local <n>', 'verify a cluster of n brokers that is started for it: 1 to 7', integer(1, 7))
-    .option('--faults <fault,...>', `with --local: break it meanwhile, by ${FAULTS.join(', ')}`, faultsFlag)
+    .option('--brokers <host:port,...>', 'cluster to verify; same as --bootstrap', addresses)
+    .option('--local <n>', 'start and verify a temporary cluster of n brokers: 1 to 7', integer(1, 7))
+    .option('--faults <fault,...>', `faults to inject (requires --local): ${FAULTS.join(', ')}`, faultsFlag)
     .addOption(new Option('--torment <fault,...>').argParser(faultsFlag).hideHelp())
-    .option('--every <time>', 'from one fault to the next', durationMs(EVERY_MIN_MS, EVERY_MAX_MS), 3_000)
-    .option('--seconds <n>', `how long to write: 1 to ${SECONDS_MAX}`, integer(1, SECONDS_MAX), 30)
-    .option('--rate <n>', `records in a second, all together: 1 to ${RATE_MAX}`, integer(1, RATE_MAX), 2_000)
+    .option('--every <time>', 'interval between faults', durationMs(EVERY_MIN_MS, EVERY_MAX_MS), 3_000)
+    .option(
+      '--seconds <n>',
+      `duration of the workload in seconds: 1 to ${SECONDS_MAX}`,
+      integer(1, SECONDS_MAX),
+      30,
+    )
+    .option('--rate <n>', `total records per second: 1 to ${RATE_MAX}`, integer(1, RATE_MAX), 2_000)
     .option(
       '--partitions <n>',
-      `of the topic that is made for it: 1 to ${PARTITIONS_MAX}`,
+      `number of partitions in the test topic: 1 to ${PARTITIONS_MAX}`,
       integer(1, PARTITIONS_MAX),
       6,
     )
@@ -71,22 +79,22 @@ export function addVerifyCommand(program: Command, io: CliIo): void {
     });
 }
 
-/** Why flags that are right one by one do not fit together. */
+/** Returns an error message if the combination of flags is invalid, or undefined if it is valid. */
 function problemOf(
   { local, faults, seconds, rate, partitions, brokers }: Flags,
   hasBootstrap: boolean,
 ): string | undefined {
   if (faults !== undefined && local === undefined) {
-    return '--faults breaks only a cluster of its own: say --local 3';
+    return '--faults requires a local cluster: add --local 3';
   }
-  if (local !== undefined && brokers !== undefined) return '--local and --brokers exclude each other';
-  if (local !== undefined && hasBootstrap) return '--local and --bootstrap exclude each other';
+  if (local !== undefined && brokers !== undefined) return '--local and --brokers are mutually exclusive';
+  if (local !== undefined && hasBootstrap) return '--local and --bootstrap are mutually exclusive';
   if (faults?.includes('cut') === true && !knowsSockets()) {
-    return '--faults cut has to know whose connection is whose, which only Linux tells';
+    return '--faults cut requires Linux, because it uses /proc to identify the connections of each broker';
   }
   const most = Math.min(RECORDS_MAX, RECORDS_PER_PARTITION_MAX * partitions);
   if (seconds * rate <= most) return undefined;
-  return `${seconds} s at ${rate} records/s are more than ${most} records, whose history would not fit in memory: lower --rate or --seconds, or have more --partitions`;
+  return `${seconds} s at ${rate} records/s exceeds the limit of ${most} records for the in-memory history: lower --rate or --seconds, or raise --partitions`;
 }
 
 async function run(
@@ -118,7 +126,7 @@ async function run(
   }
 }
 
-/** With brokers of its own, which end with it. Their data is kept when the verdict is bad. */
+/** Starts a temporary cluster, verifies it and stops it. The brokers' data is retained if verification fails. */
 async function verifyLocal(
   io: CliIo,
   brokerCount: number,
@@ -146,7 +154,7 @@ async function verifyLocal(
   } finally {
     await cluster.close(isBad);
     await line.clear();
-    if (isBad) await io.stderr.write(`The data of the brokers is kept in ${cluster.folder}\n`);
+    if (isBad) await io.stderr.write(`The brokers' data was retained in ${cluster.folder}\n`);
   }
 }
 
@@ -154,5 +162,7 @@ function faultsFlag(text: string): readonly Fault[] {
   const names = text.split(',').map((name) => name.trim());
   const faults = FAULTS.filter((fault) => names.includes(fault));
   if (faults.length === names.length) return faults;
-  throw new InvalidArgumentError(`It must be a list of ${FAULTS.join(', ')}, each at most once.`);
+  throw new InvalidArgumentError(
+    `It must be a comma-separated list of ${FAULTS.join(', ')}, without duplicates.`,
+  );
 }

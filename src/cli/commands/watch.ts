@@ -1,4 +1,4 @@
-/** `bellwether watch`: every change of leadership, one line each, as it comes. */
+/** `bellwether watch`: prints each leader change as it happens. */
 import type { Command } from 'commander';
 import type { LeadershipChange } from '../../client/index.js';
 import { integer, nonEmpty } from '../base/arguments.js';
@@ -10,7 +10,7 @@ import { changeSentence, firstWriteSentence, timeText } from '../reports/leaders
 import { tabSeparated } from '../base/output.js';
 import { stopSignal } from '../base/stop-signal.js';
 
-/** Changes that may be waited for. */
+/** Maximum value of `--count`. */
 const COUNT_MAX = 1_000_000;
 
 interface WatchFlags {
@@ -22,15 +22,19 @@ interface WatchFlags {
 export function addWatchCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('watch'))
     .description(
-      'Show every change of leadership as it comes, until Ctrl-C; one line, or JSON document, each.',
+      'Print leader changes as they happen, until Ctrl-C. Each change is one line or one JSON document.',
     )
-    .option('--topic <name>', 'only this topic; may be given more than once (default: all)', oneMore)
+    .option('--topic <name>', 'watch only this topic; may be repeated (default: all)', oneMore)
     .option(
       '--after <sequence>',
-      'begin behind this change of the history (default: with what comes next)',
+      'start after this sequence number in the leadership history (default: only new changes)',
       integer(0, Number.MAX_SAFE_INTEGER),
     )
-    .option('--count <n>', `changes to show: 1 to ${COUNT_MAX} (default: no limit)`, integer(1, COUNT_MAX))
+    .option(
+      '--count <n>',
+      `exit after this many changes: 1 to ${COUNT_MAX} (default: no limit)`,
+      integer(1, COUNT_MAX),
+    )
     .action((flags: WatchFlags, command: Command) =>
       withClient(io, command, (context) => untilStopped((signal) => watch(context, flags, signal))),
     );
@@ -40,7 +44,7 @@ function oneMore(text: string, before: readonly string[] = []): readonly string[
   return [...before, nonEmpty(text)];
 }
 
-/** Ctrl-C is how a watch ends in order. */
+/** Runs `work` with an abort signal that fires on a termination signal, so that Ctrl-C stops the watch cleanly. */
 async function untilStopped(work: (signal: AbortSignal) => Promise<void>): Promise<void> {
   const stop = stopSignal();
   const abort = new AbortController();
@@ -73,16 +77,24 @@ async function watch(context: Context, flags: WatchFlags, signal: AbortSignal): 
   }
 }
 
-/** Where the watch begins. Ahead of the history it is silent for long, which nobody shall take for peace. */
+/**
+ * Returns the message that reports the start position. If the position is beyond the end of the history, the
+ * message warns that changes will be skipped, so that the silence is not mistaken for a stable cluster.
+ */
 function startText(sequence: number, lastSequence = sequence): string {
-  const text = `watching, after sequence ${sequence}`;
+  const text = `watching for changes after sequence ${sequence}`;
   if (lastSequence >= sequence) return `${text}\n`;
   const newest =
-    lastSequence === 0 ? 'there is no change yet' : `the newest change so far is ${lastSequence}`;
-  return `${text}: ${newest}, and nothing is shown until ${sequence + 1}\n`;
+    lastSequence === 0
+      ? 'no changes have been recorded yet'
+      : `the latest change has sequence ${lastSequence}`;
+  return `${text}: ${newest}, so nothing will be shown before sequence ${sequence + 1}\n`;
 }
 
-/** The second line about a change tells its first write; programs get the whole change again. */
+/**
+ * Formats a leader change. A change is delivered a second time when its first write is known. A terminal then shows
+ * only the first write, while JSON and tab-separated output repeat the whole change.
+ */
 function lineOf({ io, format }: Context, change: LeadershipChange, isNew: boolean): string {
   if (format === 'json') return `${JSON.stringify(changeDocument(change))}\n`;
   if (!io.stdout.isTty) return tabSeparated([change.sequence, ...changeRow(change)]);

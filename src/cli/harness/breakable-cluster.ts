@@ -1,4 +1,7 @@
-/** A local cluster that verify may break: brokers as processes, and proxies between them. */
+/**
+ * A local cluster for fault injection by `verify`. Brokers run as child processes, optionally connected through TCP
+ * proxies.
+ */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -12,23 +15,23 @@ import { clusterStarted } from '../launch/cluster-start.js';
 import { freePorts, HOST } from '../launch/free-ports.js';
 import { PeerProxies } from './peer-proxies.js';
 
-/** How long the cluster may take until every broker serves, in milliseconds. */
+/** Maximum time in milliseconds to wait for all brokers to start serving. */
 const START_TIMEOUT_MS = 30_000;
-/** Last lines of each broker that are kept, to say what ended it. */
+/** Number of recent stderr lines retained per broker, for the error message if the broker exits unexpectedly. */
 const LINES_KEPT = 20;
 
 export interface BreakableOptions {
   readonly brokerCount: number;
-  /** Puts a proxy before each peer listener; without, links cannot be cut. */
+  /** Whether to put a proxy in front of each inter-broker listener. The `cut` fault requires the proxies. */
   readonly mayCut: boolean;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** A broker ended that was not killed. */
+  /** Called when a broker exits unexpectedly. */
   readonly onLost: (error: BellwetherError) => void;
 }
 
 interface Member {
   readonly id: string;
-  /** HOST:PORT for clients. */
+  /** Address of the client listener, as HOST:PORT. */
   readonly address: string;
   readonly args: readonly string[];
   child: ChildProcess | undefined;
@@ -37,12 +40,12 @@ interface Member {
 
 export class BreakableCluster implements Breakable {
   readonly #options: BreakableOptions;
-  /** Holds a folder for each broker. */
+  /** Temporary directory that contains the brokers' data directories. */
   readonly folder: string;
   readonly #members = new Map<string, Member>();
   #proxies: PeerProxies | undefined;
   readonly #aborted = new AbortController();
-  /** The end of this process, however it comes about, is that of its brokers. */
+  /** Kills all brokers. Runs when this process exits, so that no broker is orphaned. */
   readonly #killAll = (): void => {
     for (const { child } of this.#members.values()) child?.kill('SIGKILL');
   };
@@ -53,7 +56,10 @@ export class BreakableCluster implements Breakable {
     process.on('exit', this.#killAll);
   }
 
-  /** Starts brokers n1, n2, ... on free ports, with data in a temporary folder, and waits until they hear each other. */
+  /**
+   * Starts brokers n1, n2, ... on free ports with data in a temporary directory, and waits until they are connected
+   * to each other.
+   */
   static async start(options: BreakableOptions): Promise<BreakableCluster> {
     const cluster = new BreakableCluster(options, await mkdtemp(join(tmpdir(), 'bellwether-verify-')));
     try {
@@ -69,7 +75,7 @@ export class BreakableCluster implements Breakable {
     return [...this.#members.keys()];
   }
 
-  /** HOST:PORT of each broker for clients. */
+  /** Client listener addresses of all brokers, as HOST:PORT. */
   get addresses(): readonly string[] {
     return [...this.#members.values()].map(({ address }) => address);
   }
@@ -82,7 +88,7 @@ export class BreakableCluster implements Breakable {
         this.#member(broker).child?.kill('SIGSTOP');
         return;
       case 'cut':
-        invariant(this.#proxies !== undefined, 'links are cut only where there are proxies');
+        invariant(this.#proxies !== undefined, 'the cut fault requires peer proxies');
         this.#proxies.cut(broker);
         return;
     }
@@ -107,7 +113,7 @@ export class BreakableCluster implements Breakable {
     const members = [...this.#members.values()].map(({ id, address }) => ({ id, address }));
     const starting = { members: () => members, aborted: this.#aborted.signal, timeoutMs: withinMs };
     try {
-      // When time is up it tells what it has seen last.
+      // On timeout, `clusterStarted` returns the last metadata it received, which may list brokers that are down.
       return (await clusterStarted(starting)).brokers.every(({ alive }) => alive);
     } catch (error) {
       if (error instanceof BellwetherError && error.reason === 'NO_LEADER') return false;
@@ -115,7 +121,7 @@ export class BreakableCluster implements Breakable {
     }
   }
 
-  /** Stops all brokers; their data stays when `keepData`. */
+  /** Stops all brokers and deletes their data, unless `keepData` is set. */
   async close(keepData = false): Promise<void> {
     this.#aborted.abort(new BellwetherError('SHUTTING_DOWN', 'the cluster is stopping'));
     const children = [...this.#members.values()].map((member) => {
@@ -140,7 +146,8 @@ export class BreakableCluster implements Breakable {
     const ids = Array.from({ length: brokerCount }, (_, i) => `n${i + 1}`);
     const ports = await freePorts((mayCut ? 3 : 2) * brokerCount);
     const at = (block: number, i: number): string => `${HOST}:${ports[block * brokerCount + i] ?? 0}`;
-    // A broker registers the address that --peers names for it, so that all others dial its proxy.
+    // Each broker registers the address listed for it in --peers, so listing the proxies routes all peer traffic
+    // through them.
     const peers = ids.map((id, i) => `${id}=${at(mayCut ? 2 : 1, i)}`).join(',');
     ids.forEach((id, i) => {
       const args = ['serve', '--id', id, '--listen', at(0, i), '--peer-listen', at(1, i)];
@@ -153,7 +160,7 @@ export class BreakableCluster implements Breakable {
     }
     for (const member of this.#members.values()) this.#launch(member);
     if (!(await this.whole(START_TIMEOUT_MS))) {
-      throw new BellwetherError('NO_LEADER', 'the local cluster did not start in time');
+      throw new BellwetherError('NO_LEADER', 'timed out waiting for the local cluster to start');
     }
   }
 
@@ -169,13 +176,13 @@ export class BreakableCluster implements Breakable {
     );
     member.child = child;
     child.once('close', (code, signal) => {
-      // One that was told to end is nobody's child any more.
+      // An intentional kill or stop clears `member.child` first, so such an exit is not reported.
       if (member.child !== child) return;
       member.child = undefined;
       const said = member.lines.join('\n');
       const error = new BellwetherError(
         'INTERNAL',
-        `broker ${id} ended by itself (${signal ?? code}):\n${said}`,
+        `broker ${id} exited unexpectedly (${signal ?? code}):\n${said}`,
       );
       this.#aborted.abort(error);
       this.#options.onLost(error);
@@ -188,7 +195,7 @@ export class BreakableCluster implements Breakable {
     member.child = undefined;
     if (child === undefined || hasEnded(child)) return;
     const gone = once(child, 'exit');
-    // Whoever dials it from now on is refused, as by a host on which nothing listens.
+    // Close the broker's proxy so that peers get "connection refused", as they would from the dead broker itself.
     this.#proxies?.shut(id);
     child.kill('SIGKILL');
     await gone;
@@ -196,7 +203,7 @@ export class BreakableCluster implements Breakable {
 
   #member(id: string): Member {
     const member = this.#members.get(id);
-    invariant(member !== undefined, 'there is such a broker', { id });
+    invariant(member !== undefined, 'the broker must be a member of the local cluster', { id });
     return member;
   }
 }

@@ -1,6 +1,7 @@
 /**
- * The cluster of a harness that has one bridge for each node. The first process starts all brokers; each further one takes its own
- * over, at the same addresses and with its data, and one that was killed starts it again.
+ * Runs a cluster for a test harness that starts one bridge process per node. The first process starts all brokers.
+ * Each later process takes over its own node's broker, with the same addresses and data directory. A process that
+ * is restarted after a kill starts its broker again.
  */
 import { once } from 'node:events';
 import { connect as dial, createServer } from 'node:net';
@@ -15,28 +16,39 @@ import type { RunningBroker } from '../../server/start-broker.js';
 import { connect } from '../../client/index.js';
 import { enterRun, type HarnessRun } from './harness-run.js';
 
-/** How long a broker that was taken over may take to start, until the next one is given away, in milliseconds. */
+/**
+ * Maximum time in milliseconds to wait for a released broker to start in its new process before releasing the next
+ * one.
+ */
 const TAKE_OVER_MS_MAX = 10_000;
 
-/** HOST:PORT of a broker, for clients and for the other brokers. */
+/** Addresses of a broker's client and inter-broker listeners, as HOST:PORT. */
 interface Addresses {
   readonly address: string;
   readonly peerAddress: string;
 }
 
-/** How long the first process may take to give a broker away, in milliseconds: those asked for before come first. */
+/**
+ * Maximum time in milliseconds to wait for the first process to release a broker, including time queued after
+ * earlier requests.
+ */
 const GIVEN_MS_MAX = 30_000;
 
-/** What the first process tells the others. */
+/** Cluster information that the first process publishes to the other processes. */
 interface Facts {
   readonly brokers: Readonly<Record<string, Addresses>>;
-  /** Port at which the first process gives brokers away. */
+  /** Port on which the first process accepts requests to release a broker. */
   readonly port: number;
 }
 
 type Log = NonNullable<EmbeddedClusterOptions['log']>;
 
-/** @param followsNetwork Whether the links of the node's broker follow the network of the harness. */
+/**
+ * Returns a function that starts or joins the cluster of this process's harness run.
+ *
+ * @param followsNetwork - Whether network partitions in the harness also disconnect the node's broker from its
+ * peers.
+ */
 export function harnessCluster(log: Log, followsNetwork: boolean): OpenCluster {
   return async (nodeIds, nodeId) => {
     for (;;) {
@@ -61,7 +73,7 @@ export function harnessCluster(log: Log, followsNetwork: boolean): OpenCluster {
         run.leave();
         throw error;
       }
-      run.leave(); // The first process has ended before the cluster was up.
+      run.leave(); // The first process exited before the cluster started, so retry.
     }
   };
 }
@@ -78,7 +90,7 @@ async function startAll(
   const cluster = await startEmbeddedCluster({ brokers: nodeIds, data: run.folder, log });
   const client = await connect({
     brokers: cluster.brokers.map(({ address }) => address),
-    // A harness breaks what it likes; its requests say how they ended.
+    // Do not log retries: the harness injects faults on purpose, and each response reports its outcome.
     onRetry: () => undefined,
   });
   const giver = createServer((socket) => void give(cluster, socket)).unref();
@@ -100,10 +112,13 @@ async function startAll(
   };
 }
 
-/** Of brokers that are given away at the same time the rest might have no quorum: one after the other. */
+/** Serializes broker releases. Stopping several brokers concurrently could leave the cluster without a quorum. */
 let giving: Promise<unknown> = Promise.resolve();
 
-/** Reads the name of a broker, stops it, says so, and waits until the other process has it running. */
+/**
+ * Handles a release request: reads a broker ID, stops that broker, confirms, and waits until the requesting process
+ * has started the broker.
+ */
 async function give(cluster: EmbeddedCluster, socket: Socket): Promise<void> {
   socket.on('error', () => undefined);
   for await (const id of createInterface({ input: socket })) {
@@ -118,7 +133,10 @@ async function give(cluster: EmbeddedCluster, socket: Socket): Promise<void> {
   }
 }
 
-/** Starts the broker of one node, which `taken` has been given away for. */
+/**
+ * Starts one node's broker in this process. Then closes `taken`, the connection of the release request, to notify
+ * the first process.
+ */
 async function startOne(
   run: HarnessRun,
   brokers: Facts['brokers'],
@@ -128,7 +146,11 @@ async function startOne(
   linksOf: LinksOf,
 ) {
   const at = brokers[nodeId];
-  if (at === undefined) throw new BellwetherError('INTERNAL', `the first process knows no node ${nodeId}`);
+  if (at === undefined)
+    throw new BellwetherError(
+      'INTERNAL',
+      `node ${nodeId} is not in the cluster that the first process started`,
+    );
   const peers = new Map(Object.entries(brokers).map(([id, { peerAddress }]) => [id, peerAddress]));
   const broker = await startEmbeddedBroker(
     { brokers: [...peers.keys()], data: run.folder, log },
@@ -150,7 +172,10 @@ async function startOne(
   };
 }
 
-/** Asks for a broker. Undefined when the first process is gone, and the broker with it. */
+/**
+ * Asks the first process to release a broker. Returns the open connection, or undefined if the request fails, which
+ * normally means that the first process and its brokers have exited.
+ */
 async function ask(port: number, nodeId: string): Promise<Socket | undefined> {
   const socket = dial(port, '127.0.0.1');
   try {
@@ -161,6 +186,6 @@ async function ask(port: number, nodeId: string): Promise<Socket | undefined> {
     return socket;
   } catch {
     socket.destroy();
-    return undefined; // If it has the broker all the same, the data folder is in use, and says so.
+    return undefined; // If the broker is still running, starting it here fails on the data directory lock.
   }
 }

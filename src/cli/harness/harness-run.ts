@@ -1,7 +1,8 @@
 /**
- * How the bridges of one harness find each other. Maelstrom starts a process for each node and tells none of the others. All have
- * one parent, and get the same names with init: so they meet in a temporary folder that is named after both. Each node of a
- * run is one process; a second one of the same name is of another run.
+ * Discovery among the bridge processes of one test harness. Maelstrom starts one process per node and gives it no
+ * way to contact the others directly. All processes have the same parent and receive the same node IDs in the init
+ * message, so they meet in a temporary directory whose name is derived from both. A run has one process per node: a
+ * second process with the same node ID belongs to a different run.
  */
 import { createHash, randomUUID } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, readlinkSync, renameSync, rmdirSync, rmSync } from 'node:fs';
@@ -10,16 +11,16 @@ import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** How often a process looks again for what another one is about to write, in milliseconds. */
+/** Interval in milliseconds for polling the files that other processes write. */
 const LOOK_MS = 5;
 
-/** The process of another node may take this long to start the cluster, in milliseconds. */
+/** Maximum time in milliseconds to wait for the first process to start the cluster. */
 const START_MS_MAX = 30_000;
 
-/** A node of a run, as its process has entered it. */
+/** Identifies the process of one node in a run. */
 interface Member {
   readonly pid: number;
-  /** Tells the process from a later one with the same number. */
+  /** Process start time, which distinguishes the process from a later one that reuses its PID. */
   readonly startedAt: string;
 }
 
@@ -28,22 +29,25 @@ interface Told {
   readonly isTellerAlive: boolean;
 }
 
-/** The run to which this process belongs. */
+/** The harness run that this process belongs to. */
 export interface HarnessRun {
-  /** Of all brokers. */
+  /** Directory that contains the run's files and the data directories of all brokers. */
   readonly folder: string;
-  /** True for the process that starts the cluster. */
+  /** Whether this process is the first of the run and must start the cluster. */
   readonly isFirst: boolean;
-  /** What the first process has told, and whether it still runs. Undefined when it has ended before. */
+  /**
+   * Waits for the first process to publish the cluster information, and returns it with whether that process is
+   * still alive. Returns undefined on timeout or if all other processes exit first.
+   */
   learn(): Promise<Told | undefined>;
   tell(facts: unknown): void;
-  /** Other processes of the run that are alive. */
+  /** Returns the node IDs of the other live processes in the run. */
   others(): readonly string[];
-  /** Leaves the run, and removes its folder after the last one. */
+  /** Leaves the run. The last process to leave deletes the run's directory. */
   leave(): void;
 }
 
-/** Enters the run of the harness in which `nodeId` has no process yet, or begins one. */
+/** Joins a run of this harness that has no process for `nodeId` yet, or creates a new run. */
 export async function enterRun(
   nodeId: string,
   nodeIds: readonly string[],
@@ -98,7 +102,7 @@ function harnessRun(meeting: string, folder: string, nodeId: string, isFirst: bo
   };
 }
 
-/** Names of the nodes whose processes are alive. */
+/** Returns the IDs of the nodes whose processes are alive. */
 function membersOf(folder: string): string[] {
   const entries = names(folder).filter((entry) => entry.startsWith('node-'));
   return entries
@@ -106,7 +110,10 @@ function membersOf(folder: string): string[] {
     .map((entry) => decodeURIComponent(entry.slice('node-'.length)));
 }
 
-/** Only one process at a time decides to which run it belongs, which takes a moment. */
+/**
+ * Acquires the lock file that serializes joining a run, and returns a function that releases it. Removes a lock
+ * whose holder has exited.
+ */
 async function locked(meeting: string): Promise<() => void> {
   const lock = join(meeting, 'lock');
   for (;;) {
@@ -126,8 +133,8 @@ async function locked(meeting: string): Promise<() => void> {
 }
 
 /**
- * The process that gave this one its input, by number and start. A script in between, which Maelstrom needs, has passed its own
- * input on.
+ * Identifies the harness process by PID and start time. Skips ancestors that share this process's stdin, such as
+ * the wrapper script that Maelstrom requires.
  */
 function harnessOf(parent: number): string {
   const input = inputOf('self');
@@ -140,7 +147,10 @@ function harnessOf(parent: number): string {
   return JSON.stringify(memberOf(pid));
 }
 
-/** The pipe that a process reads, by number; undefined for anything else, and where the system does not say. */
+/**
+ * Returns the identifier of the pipe or socket that is a process's stdin. Returns undefined for any other kind of
+ * stdin, or if /proc is unavailable.
+ */
 function inputOf(pid: string): string | undefined {
   try {
     const input = readlinkSync(`/proc/${pid}/fd/0`);
@@ -166,7 +176,10 @@ function isAlive(member: unknown): boolean {
   return status === undefined || (status[19] === startedAt && status[0] !== 'Z');
 }
 
-/** Fields of /proc/PID/stat from the state on (proc(5)); undefined on systems without it. */
+/**
+ * Returns the fields of /proc/PID/stat, starting with the state (see proc(5)), or undefined if the file cannot be
+ * read.
+ */
 function statusOf(pid: number): string[] | undefined {
   try {
     const stat = readFileSync(`/proc/${String(pid)}/stat`, 'latin1');
@@ -184,7 +197,7 @@ function names(folder: string): string[] {
   }
 }
 
-/** Whole or not at all. */
+/** Writes a JSON file atomically by renaming a temporary file. */
 function write(path: string, content: unknown): void {
   const draft = `${path}.${randomUUID()}`;
   writeFileSync(draft, JSON.stringify(content));
@@ -203,6 +216,6 @@ function removeIfEmpty(folder: string): void {
   try {
     rmdirSync(folder);
   } catch {
-    // Another run is there.
+    // The directory is still in use by another run.
   }
 }

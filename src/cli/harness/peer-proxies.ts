@@ -1,9 +1,10 @@
 /**
- * TCP proxies between brokers: one before each peer listener, which all others dial.
+ * TCP proxies for simulating network partitions. Each broker's inter-broker listener has one proxy, which all other
+ * brokers connect to.
  *
- * A broker is cut off by holding every connection that leads to its proxy, and every one that it has dialled
- * itself to the proxy of another. Who dialled is not to be seen in what is sent, so the proxy asks the system
- * which process owns the socket at the other end (sockets-of.ts, Linux only).
+ * To isolate a broker, the proxies pause all connections to its proxy and all connections that it opened to other
+ * proxies. The proxies cannot tell from the traffic which broker opened a connection, so they look up the process
+ * that owns the remote socket (sockets-of.ts, Linux only).
  */
 import { once } from 'node:events';
 import { connect as dial, createServer, type Server, type Socket } from 'node:net';
@@ -11,7 +12,7 @@ import { splitAddress } from '../../base/config.js';
 import { invariant } from '../../base/invariant.js';
 import { localPortsOf } from './sockets-of.js';
 
-/** A proxy: connections to `listen` lead to `target`. HOST:PORT each. */
+/** Configuration of one broker's proxy, which forwards connections from `listen` to `target` (both HOST:PORT). */
 export interface Route {
   readonly id: string;
   readonly listen: string;
@@ -19,11 +20,11 @@ export interface Route {
 }
 
 interface Connection {
-  /** The broker that is dialled. */
+  /** ID of the destination broker. */
   readonly to: string;
-  /** From the broker that dials. */
+  /** Socket accepted from the source broker. */
   readonly near: Socket;
-  /** To the broker that is dialled; none when it was dialled while cut off. */
+  /** Socket to the destination broker. Undefined if the connection was accepted during a network partition. */
   readonly far: Socket | undefined;
   held: boolean;
 }
@@ -31,7 +32,7 @@ interface Connection {
 export class PeerProxies {
   readonly #pidOf: (id: string) => number | undefined;
   readonly #routes: ReadonlyMap<string, Route>;
-  /** Those that are open. */
+  /** Listening proxy servers, by broker ID. */
   readonly #servers = new Map<string, Server>();
   readonly #connections = new Set<Connection>();
   #cutOff: string | undefined;
@@ -43,7 +44,11 @@ export class PeerProxies {
     this.#pidOf = pidOf;
   }
 
-  /** @param pidOf - The process of a broker; undefined while it does not run. */
+  /**
+   * Starts one proxy for each route.
+   *
+   * @param pidOf - Returns a broker's process ID, or undefined if the broker is not running.
+   */
   static async start(
     routes: readonly Route[],
     pidOf: (id: string) => number | undefined,
@@ -53,10 +58,10 @@ export class PeerProxies {
     return proxies;
   }
 
-  /** Listens for a broker, from the beginning or again. */
+  /** Starts or restarts a broker's proxy. */
   async open(id: string): Promise<void> {
     const route = this.#routes.get(id);
-    invariant(route !== undefined, 'the broker has a proxy', { id });
+    invariant(route !== undefined, 'the broker must have a proxy route', { id });
     const server = createServer({ allowHalfOpen: true, noDelay: true }, (near) => {
       this.#accept(id, near, splitAddress(route.target));
     });
@@ -65,20 +70,23 @@ export class PeerProxies {
     this.#servers.set(id, server);
   }
 
-  /** Refuses whoever dials a broker, as its host does while its process does not run. */
+  /** Stops a broker's proxy from listening, so that new connections are refused as if the broker were down. */
   shut(id: string): void {
     this.#servers.get(id)?.close();
     this.#servers.delete(id);
   }
 
-  /** What has passed so far, in both directions. A chunk is what one read returned: a packet, if they are few. */
+  /**
+   * Total traffic forwarded in both directions. A chunk is the result of one socket read, which is about one packet
+   * under light load.
+   */
   get passed(): { readonly bytes: number; readonly chunks: number } {
     return { bytes: this.#bytes, chunks: this.#chunks };
   }
 
   /**
-   * Cuts a broker off from all others: from now on every byte to and from it is held. Nothing is closed or
-   * reset, and new ones are accepted and hear nothing. One broker at a time.
+   * Isolates a broker by pausing all traffic to and from it. Existing connections stay open, and new connections
+   * are accepted but receive no data. Only one broker can be isolated at a time.
    */
   cut(id: string): void {
     this.#cutOff = id;
@@ -88,7 +96,10 @@ export class PeerProxies {
     }
   }
 
-  /** Lets everything go on: what was held is delivered, and what was dialled meanwhile is reset. */
+  /**
+   * Heals the network partition. Paused connections resume, and connections accepted during the partition are
+   * reset.
+   */
   heal(): void {
     this.#cutOff = undefined;
     for (const connection of this.#connections) {
@@ -99,7 +110,7 @@ export class PeerProxies {
     }
   }
 
-  /** Resets every connection to and from a broker, as a switch that restarts may do. */
+  /** Resets every connection to and from a broker, as a restarting network switch might. */
   reset(id: string): void {
     const dialled = this.#dialledBy(id);
     for (const { to, near, far } of this.#connections) {
@@ -123,7 +134,7 @@ export class PeerProxies {
     const far = isCut ? undefined : dial({ ...target, allowHalfOpen: true, noDelay: true });
     const connection: Connection = { to, near, far, held: isCut };
     this.#connections.add(connection);
-    // Both ends are kept until both are closed: one that is not read, and that nobody destroys, outlives the proxies.
+    // Track the connection until both sockets are closed. Otherwise a paused socket could outlive the proxies.
     const forget = (): void => {
       if (near.destroyed && far?.destroyed !== false) this.#connections.delete(connection);
     };
@@ -132,7 +143,8 @@ export class PeerProxies {
       forget();
     });
     far?.once('close', forget);
-    // The end of one side is that of the other, but for a cut: held sides are not read, so it shows later.
+    // Closing one socket closes the other. Paused sockets are not read, so during a network partition the close is
+    // delayed.
     this.#forward(connection, near, far);
     if (far !== undefined) this.#forward(connection, far, near);
     if (isCut) near.pause();
@@ -169,8 +181,8 @@ function hold(connection: Connection): void {
 }
 
 /**
- * Resets a connection. libuv refuses that while the end of what was sent is on its way (uv_tcp_close_reset), and Node
- * then never lets go of the socket: its process spins for ever when it is to end.
+ * Resets a connection, or destroys the socket if it has already been ended. libuv's uv_tcp_close_reset fails while
+ * a shutdown is pending. Node then never releases the socket, and the process spins forever on exit.
  */
 function reset(socket: Socket | undefined): void {
   if (socket?.writableEnded === true) socket.destroy();

@@ -1,15 +1,15 @@
-/** What Linux tells about the sockets of a process, under /proc. */
+/** Looks up the sockets of a process in Linux's /proc file system. */
 import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 
-/** True where `localPortsOf` works. */
+/** Returns whether this system supports `localPortsOf`. */
 export function knowsSockets(): boolean {
   return existsSync('/proc/self/net/tcp');
 }
 
 /**
- * The local ports of the TCP sockets (IPv4) that a process has open.
+ * Returns the local ports of a process's open IPv4 TCP sockets.
  *
- * @throws Error when there is no such process, or it belongs to somebody else.
+ * @throws Error if the process does not exist or belongs to another user.
  */
 export function localPortsOf(pid: number): Set<number> {
   const inodes = new Set<string>();
@@ -19,7 +19,7 @@ export function localPortsOf(pid: number): Set<number> {
   }
   const ports = new Set<number>();
   for (const line of readFileSync(`/proc/${pid}/net/tcp`, 'utf8').split('\n').slice(1)) {
-    // Number, local address, remote address, state, queues, timer, retransmits, user, timeout, inode.
+    // Columns: slot, local address, remote address, state, queues, timer, retransmits, user, timeout, inode.
     const fields = line.trim().split(/\s+/);
     if (inodes.has(fields[9] ?? '')) ports.add(Number.parseInt(fields[1]?.split(':')[1] ?? '', 16));
   }
@@ -30,6 +30,6 @@ function socketInode(pid: number, descriptor: string): string | undefined {
   try {
     return /^socket:\[(\d+)\]$/.exec(readlinkSync(`/proc/${pid}/fd/${descriptor}`))?.[1];
   } catch {
-    return undefined; // Closed since the folder was read.
+    return undefined; // The descriptor was closed after the directory was listed.
   }
 }

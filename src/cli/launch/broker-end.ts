@@ -1,33 +1,40 @@
-/** How a broker process of `bellwether up` ended, and what that means. */
+/** Interprets the exit of a broker process that `bellwether up` started. */
 
 import { BellwetherError, isReason } from '../../errors/bellwether-error.js';
 
 export interface BrokerEnd {
-  /** Such as "SIGKILL" or "exit code 1". */
+  /** The signal or exit code, such as "SIGKILL" or "exit code 1". */
   readonly how: string;
-  /** The broker's own words for it, without "bellwether: "; undefined when it said nothing. */
+  /** The broker's last error message, without the "bellwether: " prefix. Undefined if it printed none. */
   readonly said: string | undefined;
 }
 
-/** How the other brokers refuse one that is no member: see `Peers` and `registerBroker`. */
-const NO_MEMBER = /was removed from the cluster|is not one of the peers|is not in the cluster/;
+/**
+ * Matches the errors with which peers reject a broker that is not a cluster member. See `Peers` and
+ * `registerBroker`. Peers of release 0.2.0 and earlier use the wording "is not one of the peers".
+ */
+const NO_MEMBER =
+  /was removed from the cluster|is not a known peer|is not one of the peers|is not in the cluster/;
 
-/** How one says it that served until it was removed: no error, but what was asked for. */
+/** Matches the message of a broker that was removed from the cluster while serving, which is a normal exit. */
 const REMOVED = /^broker \S+ was removed from the cluster; /;
 
-/** True when the broker ended because the cluster does not have it (any more). */
+/** Returns whether the broker exited because it is not, or is no longer, a cluster member. */
 export function saysNoMember({ said = '' }: BrokerEnd): boolean {
   return REMOVED.test(said) || (said.startsWith('CLUSTER_MISMATCH: ') && NO_MEMBER.test(said));
 }
 
-/** What to say at the end of a broker that was removed while it served; undefined for any other end. */
+/**
+ * Returns the exit message for a broker that was removed from the cluster, or undefined if `error` has another
+ * cause.
+ */
 export function removedText(error: unknown): string | undefined {
   if (!(error instanceof BellwetherError) || error.metadata['refusal'] !== 'REMOVED') return undefined;
-  return error.message.replace(/^most peers refuse broker \S+: /, '');
+  return error.message.replace(/^a majority of peers rejected broker \S+: /, '');
 }
 
-/** A start that failed: with the reason that the broker itself gave. */
+/** Returns the error for a broker that failed to start, using the reason and message that the broker printed. */
 export function startFailed(id: string, { said, how }: BrokerEnd): BellwetherError {
-  const [, reason = '', text = `it ended with ${how}`] = /^([A-Z_]+): (.*)$/.exec(said ?? '') ?? [];
+  const [, reason = '', text = `the process exited (${how})`] = /^([A-Z_]+): (.*)$/.exec(said ?? '') ?? [];
   return new BellwetherError(isReason(reason) ? reason : 'INTERNAL', `broker ${id} did not start: ${text}`);
 }

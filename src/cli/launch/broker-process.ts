@@ -1,15 +1,16 @@
-/** One broker as a process of its own: started, listened to, ended. */
+/** Starts and stops a broker as a child process. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-/** How long a broker may take to stop before it is killed. */
+/** Time that a broker has to shut down before it is killed with SIGKILL. */
 const STOP_GRACE_MS = 5_000;
 
 /**
- * Starts `bellwether` with `args`. Nothing is read of its stdout; `onLine` gets each line of stderr. By the channel
- * between the two a broker notices when this process is gone.
+ * Spawns `bellwether` with `args`, discards its stdout and passes each stderr line to `onLine`. The child gets an
+ * IPC channel so that it can detect the exit of this process.
  *
- * @param detached - Put it in a process group of its own, which a Ctrl-C in the terminal does not reach.
+ * @param detached - Whether to run the child in its own process group, so that it does not receive the terminal's
+ * Ctrl-C.
  */
 export function spawnBroker(
   args: readonly string[],
@@ -26,7 +27,7 @@ export function spawnBroker(
   return child;
 }
 
-/** Asks a broker to stop, and kills it when it has not stopped in time. */
+/** Sends SIGINT to a broker and waits for it to exit. Sends SIGKILL after `STOP_GRACE_MS`. */
 export async function stopBroker(child: ChildProcess): Promise<void> {
   if (hasEnded(child)) return;
   const ended = new Promise<void>((resolve) => {
@@ -34,7 +35,7 @@ export async function stopBroker(child: ChildProcess): Promise<void> {
       resolve();
     });
   });
-  // All end together: nobody is left to hand over to.
+  // SIGINT skips the leadership transfer, which is pointless when all brokers stop together.
   child.kill('SIGINT');
   const timer = setTimeout(() => {
     child.kill('SIGKILL');

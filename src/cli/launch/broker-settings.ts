@@ -1,4 +1,7 @@
-/** The settings of `serve`: its flags, else the environment, else the file that --config names. */
+/**
+ * Loads the settings of `serve` from flags, environment variables and the `--config` file, in that order of
+ * precedence.
+ */
 
 import { createReadStream } from 'node:fs';
 import { text } from 'node:stream/consumers';
@@ -17,9 +20,9 @@ import { textInput } from '../base/text-input.js';
 type Values = Readonly<Record<string, unknown>>;
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** One setting as it is in force. */
+/** The effective value of one setting and its source. */
 export interface Setting {
-  /** Its flag without the dashes, which is its key in the file too. */
+  /** The flag name without the leading dashes, which is also the key in the config file. */
   readonly name: string;
   readonly value: string | number | boolean;
   readonly from: 'flag' | 'environment' | 'file' | 'default';
@@ -28,15 +31,15 @@ export interface Setting {
 export interface GatheredSettings {
   readonly config: BrokerConfig;
   readonly inForce: readonly Setting[];
-  /** The same for the log, by where they come from. */
+  /** The effective settings grouped by source, for the startup log. */
   readonly bySource: Readonly<Record<string, Values>>;
-  /** Variables that look like misspelt settings. */
+  /** Warnings about environment variables that appear to be misspelled settings. */
   readonly warnings: readonly string[];
 }
 
 const PREFIX = 'BELLWETHER_';
 
-/** Letters by which a variable that nobody knows may differ from a setting's to be taken for it. */
+/** Maximum edit distance at which an unknown environment variable is reported as a misspelled setting. */
 const MISSPELT_LETTERS_MAX = 2;
 
 const keyOf = (setting: string): string => flagOf(setting).slice('--'.length);
@@ -47,17 +50,25 @@ const SETTING_OF = {
   variable: new Map(BROKER_SETTINGS.map((setting) => [variableOf(setting), setting])),
 } as const;
 
-/** What a broker does where nothing is said of these, which have no default of their own. */
+/**
+ * Defaults to display for the settings that the broker defaults internally, because the schema has no default for
+ * them.
+ */
 const BROKER_DEFAULTS: Values = {
   retentionCheckMs: LIMITS.retentionCheckMs,
   diskReserveBytes: LIMITS.diskReserveBytes,
   featureLevelDelayMs: LIMITS.featureLevelDelayMs,
 };
 
-/** Settings that the file may also give as a list. */
+/** Settings that the config file may specify as an array. */
 const LISTS = ['peers', 'admins', 'consoleHosts'];
 
-/** @throws BellwetherError INVALID_REQUEST that names what is wrong by the place where it stands */
+/**
+ * Merges and validates the settings from all sources.
+ *
+ * @throws BellwetherError INVALID_REQUEST that names each invalid setting by its flag, environment variable or
+ * config file key.
+ */
 export async function gatherSettings(flags: Values, environment: Environment): Promise<GatheredSettings> {
   const path = flags['config'] ?? environment[`${PREFIX}CONFIG`];
   const inFile = typeof path === 'string' ? await readSettings(path) : {};
@@ -67,7 +78,7 @@ export async function gatherSettings(flags: Values, environment: Environment): P
     {
       from: 'file',
       values: inFile,
-      placeOf: (setting: string) => `${keyOf(setting)} in the file of --config`,
+      placeOf: (setting: string) => `${keyOf(setting)} in the config file`,
     },
   ] as const;
   const sourceOf = (setting: string) => sources.find(({ values }) => values[setting] !== undefined);
@@ -93,7 +104,9 @@ function misspelt(environment: Environment): string[] {
   return Object.keys(environment).flatMap((name) => {
     if (!name.startsWith(PREFIX) || SETTING_OF.variable.has(name)) return [];
     const nearest = closest(name, known);
-    return distance(name, nearest) > MISSPELT_LETTERS_MAX ? [] : `${name} sets nothing; ${nearest} would`;
+    return distance(name, nearest) > MISSPELT_LETTERS_MAX
+      ? []
+      : `ignoring unknown environment variable ${name}; did you mean ${nearest}?`;
   });
 }
 
@@ -102,32 +115,35 @@ async function readSettings(path: string): Promise<Values> {
     throw new BellwetherError('INVALID_REQUEST', `--config ${path}: ${problem}`);
   };
   const content = await text(textInput(createReadStream(path), () => undefined)).catch((error: unknown) =>
-    refuse(`cannot be read: ${messageOf(error)}`),
+    refuse(`cannot read the file: ${messageOf(error)}`),
   );
   let document: unknown;
   try {
     document = JSON.parse(content);
   } catch (error) {
-    refuse(`is not JSON: ${messageOf(error)}`);
+    refuse(`invalid JSON: ${messageOf(error)}`);
   }
   if (typeof document !== 'object' || document === null || Array.isArray(document)) {
-    return refuse('must be an object, such as {"id": "n1"}');
+    return refuse('must contain a JSON object, such as {"id": "n1"}');
   }
   const problems: string[] = [];
   const values: Record<string, unknown> = {};
   for (const [key, value] of Object.entries(document)) {
     const setting = SETTING_OF.key.get(key);
     if (setting === undefined) {
-      problems.push(`"${key}" is no setting; the nearest is "${closest(key, [...SETTING_OF.key.keys()])}"`);
+      problems.push(`unknown setting "${key}" (did you mean "${closest(key, [...SETTING_OF.key.keys()])}"?)`);
       continue;
     }
     values[setting] = asFlag(setting, value);
-    if (values[setting] === undefined) problems.push(`"${key}" has a value of the wrong kind`);
+    if (values[setting] === undefined) problems.push(`"${key}" has a value of the wrong type`);
   }
   return problems.length === 0 ? values : refuse(problems.join('; '));
 }
 
-/** A value of the file as a flag would give it; undefined for what no flag can say. */
+/**
+ * Converts a config file value to the equivalent flag value. Returns undefined if the value has an unsupported
+ * type.
+ */
 function asFlag(setting: string, value: unknown): unknown {
   if (typeof value === 'number') return String(value);
   if (!Array.isArray(value)) return isPlain(value) ? value : undefined;

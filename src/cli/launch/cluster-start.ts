@@ -1,36 +1,36 @@
-/** Waits until a local cluster has started, and tells what it has started as. */
+/** Waits for a local cluster to start and returns its metadata. */
 
 import { type BellwetherClient, type ClusterMetadata, connect, type TlsOptions } from '../../client/index.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 
-/** Pause between two looks at a cluster that starts. */
+/** Interval in milliseconds between metadata polls during startup. */
 const LOOK_MS = 50;
-/** Bound of one look. */
+/** Timeout of each metadata request in milliseconds. */
 const LOOK_TIMEOUT_MS = 1_000;
 
 export interface Member {
   readonly id: string;
-  /** HOST:PORT for clients. */
+  /** Address of the client listener, as HOST:PORT. */
   readonly address: string;
 }
 
 export interface StartingCluster {
-  /** Brokers started here that run now and are, or may be, members. */
+  /** Returns the locally started brokers that are running and may be cluster members. */
   readonly members: () => readonly Member[];
-  /** What clients of it need; left out: without TLS. */
+  /** TLS options for clients. Omit to connect without TLS. */
   readonly tls?: TlsOptions | undefined;
-  /** Its reason is what a wait ends with. */
+  /** Cancels the wait, which then throws the signal's reason. */
   readonly aborted: AbortSignal;
-  /** Bound of each wait. */
+  /** Timeout of each wait in milliseconds. */
   readonly timeoutMs: number;
 }
 
 /**
- * Waits until each of our brokers knows who leads the metadata and hears all others of ours; then a topic can
- * be created so that its preferred leaders are elected. One that the cluster has removed never gets there: it
- * ends, and is waited for no more. When time is up, a cluster whose metadata is led has started all the same.
+ * Waits until every local broker knows the controller and sees all other local brokers as alive, so that new topics
+ * get their preferred leaders. A broker that was removed from the cluster exits and is then no longer waited for.
+ * On timeout, returns the latest metadata if the cluster has a controller.
  *
- * @throws BellwetherError NO_LEADER when nobody leads the metadata in time.
+ * @throws BellwetherError NO_LEADER if no controller is elected before the timeout.
  */
 export async function clusterStarted(starting: StartingCluster): Promise<ClusterMetadata> {
   const clients = new Map<string, BellwetherClient>();
@@ -58,8 +58,8 @@ export async function clusterStarted(starting: StartingCluster): Promise<Cluster
 }
 
 /**
- * The cluster once every partition is led of which most replicas run. What is not led by the time limit is
- * told to the user; it does not keep the rest from being used.
+ * Waits until every partition with a majority of its replicas online has a leader, and returns the metadata. A
+ * timeout is not an error: the caller reports the leaderless partitions, and the others remain usable.
  */
 export async function partitionsLed(
   client: BellwetherClient,
@@ -85,7 +85,7 @@ function hearsAll(view: ClusterMetadata | undefined, members: readonly Member[])
   return members.every(({ id }) => view.brokers.some((broker) => broker.id === id && broker.alive));
 }
 
-/** Looks again and again until it sees what it waits for; false when time was up before. */
+/** Polls until the condition holds. Returns false on timeout. */
 async function repeat(
   { aborted, timeoutMs }: StartingCluster,
   look: () => Promise<boolean>,
@@ -102,7 +102,6 @@ async function repeat(
 
 function notStarted(known: ClusterMetadata | undefined): BellwetherError {
   const missing = (known?.brokers ?? []).filter(({ alive }) => !alive).map(({ id }) => id);
-  const text =
-    missing.length === 0 ? '' : `; members that do not run, or are not heard: ${missing.join(', ')}`;
-  return new BellwetherError('NO_LEADER', `the cluster did not start: nobody leads its metadata${text}`);
+  const text = missing.length === 0 ? '' : `; brokers that are down or unreachable: ${missing.join(', ')}`;
+  return new BellwetherError('NO_LEADER', `the cluster did not start: no controller was elected${text}`);
 }

@@ -1,24 +1,24 @@
-/** Ports for processes that are told where to listen. */
+/** Finds free ports for child processes that need their listener addresses in advance. */
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 
-/** Where such processes listen. */
+/** Loopback address on which the child processes listen. */
 export const HOST = '127.0.0.1';
 
 /**
- * Below the range from which the kernel takes ports for outgoing connections: else one of those could have
- * the port of a broker that is down for a moment.
+ * The port range lies below the kernel's ephemeral range. Otherwise an outgoing connection could take a broker's
+ * port while the broker restarts.
  */
 const PORT_MIN = 10_000;
 const PORT_MAX = 30_000;
 
-/** Ranges that are tried at most. */
+/** Maximum number of random port ranges to try. */
 const TRIES_MAX = 1_000;
 
 /**
- * Consecutive ports that were free a moment ago.
+ * Returns `count` consecutive ports that were free when checked. The ports are not reserved.
  *
- * @throws Error when no range of this size was found free.
+ * @throws Error if no free range of that size is found.
  */
 export async function freePorts(count: number): Promise<number[]> {
   for (let tries = 0; tries < TRIES_MAX; tries++) {
@@ -27,7 +27,7 @@ export async function freePorts(count: number): Promise<number[]> {
     const free = await Promise.all(ports.map(isFree));
     if (free.every((each) => each)) return ports;
   }
-  throw new Error(`no ${count} ports in a row are free from ${PORT_MIN} to ${PORT_MAX}`);
+  throw new Error(`could not find ${count} consecutive free ports between ${PORT_MIN} and ${PORT_MAX}`);
 }
 
 async function isFree(port: number): Promise<boolean> {
@@ -36,7 +36,7 @@ async function isFree(port: number): Promise<boolean> {
     server.listen(port, HOST);
     await once(server, 'listening');
   } catch {
-    return false; // Somebody listens there.
+    return false; // The port is in use.
   }
   await new Promise((resolve) => server.close(resolve));
   return true;

@@ -1,4 +1,4 @@
-/** Brokers of a local cluster as processes of their own: starts them, watches them, ends them. */
+/** Starts, monitors and stops the broker processes of a local cluster. */
 
 import type { ChildProcess } from 'node:child_process';
 import { readdir } from 'node:fs/promises';
@@ -8,75 +8,82 @@ import { brokerFolder } from '../../security/certificate-folder.js';
 import type { BrokerEnd } from './broker-end.js';
 import { spawnBroker, stopBroker } from './broker-process.js';
 
-/** How a broker's log says that it listens, that the cluster does not have it yet, and that it does. */
+/**
+ * Patterns in a broker's log that show that it is listening, is waiting to be added to the cluster, or is serving.
+ */
 const LISTENING = '"msg":"listening"';
 const KAFKA_ADDRESS = /"kafka":"([^"]+)"/;
 const HTTP_ADDRESS = /"http":"([^"]+)"/;
 const CONSOLE_URL = /"consoleUrl":"([^"]+)"/;
 const WAITING = '"msg":"waiting to be added to the cluster"';
 const SERVING = '"msg":"serving"';
-/** How the program begins what it says when it fails. */
+/** Prefix of the error message that a broker prints before it exits. */
 const FAILED = 'bellwether: ';
 
 export interface LocalClusterOptions {
-  /** The cluster begins with n1, n2, ... */
+  /** Number of initial brokers, which are named n1, n2, ... */
   readonly brokerCount: number;
-  /** Numbers of brokers that have been added since, and have a folder here. */
+  /** Numbers (K in nK) of the brokers that were added later and have a data directory under `data`. */
   readonly further: readonly number[];
   readonly host: string;
-  /** Port of the first broker for clients, and for the other brokers; each next one is one higher. */
+  /**
+   * Client port of the first broker. For every kind of listener, each subsequent broker uses the next port number.
+   */
   readonly clientPort: number;
   readonly peerPort: number;
-  /** The same for Kafka's clients; a broker takes the next free port where its own is taken. */
+  /** Kafka port of the first broker. A broker uses the next free port if its own is in use. */
   readonly kafkaPort: number;
-  /** And for probes and metrics. */
+  /** HTTP port of the first broker, for probes, metrics and the console. */
   readonly httpPort: number;
-  /** Folder that holds a folder for each broker. */
+  /** Parent directory of the brokers' data directories. */
   readonly data: string;
-  /** Folder with their certificates, as `certs` makes it; undefined: without TLS. */
+  /** Certificate directory in the layout that `bellwether certs` creates. Undefined disables TLS. */
   readonly certs: string | undefined;
-  /** Further arguments of every broker. */
+  /** Additional `serve` arguments for every broker. */
   readonly serveArgs: readonly string[];
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Each line that a broker prints. */
+  /** Called for each line that a broker writes to stderr. */
   readonly onLine: (broker: string, line: string) => void;
-  /** A broker ended that was not told to. It runs no more when this is called. */
+  /** Called when a broker exits without a call to `stop`. The broker has already been removed from `running`. */
   readonly onEnded: (broker: LocalBroker, end: BrokerEnd) => void;
 }
 
 export interface LocalBroker {
   readonly id: string;
-  /** HOST:PORT for clients. */
+  /** Address of the client listener, as HOST:PORT. */
   readonly address: string;
-  /** HOST:PORT for the other brokers. */
+  /** Address of the inter-broker listener, as HOST:PORT. */
   readonly peerAddress: string;
-  /** Arguments that start it again, behind `bellwether`. */
+  /** Arguments to `bellwether` that start this broker. */
   readonly args: readonly string[];
   readonly pid: number | undefined;
-  /** It was added after the cluster had begun. */
+  /** Whether the broker was added after the cluster was bootstrapped. */
   readonly isFurther: boolean;
 }
 
 export interface LocalCluster {
-  /** All that were started. */
+  /** All brokers that were started, including those that have exited. */
   readonly brokers: readonly LocalBroker[];
-  /** Those whose processes have not ended. */
+  /** Brokers whose processes are still running. */
   readonly running: readonly LocalBroker[];
-  /** Names of brokers that run and have said that they wait to be added. */
+  /** IDs of the running brokers that are waiting to be added to the cluster. */
   readonly waiting: ReadonlySet<string>;
-  /** HOST:PORT for Kafka's clients, by broker, as each has said. */
+  /** Kafka listener addresses (HOST:PORT) by broker ID, parsed from the brokers' logs. */
   readonly kafkaAddresses: ReadonlyMap<string, string>;
-  /** The same for probes and metrics. */
+  /** HTTP listener addresses (HOST:PORT) by broker ID. */
   readonly httpAddresses: ReadonlyMap<string, string>;
-  /** Where a browser finds the console of each. */
+  /** Web console URLs by broker ID. */
   readonly consoleUrls: ReadonlyMap<string, string>;
-  /** Resolves once every broker listens on its ports, or has ended. */
+  /** Resolves when every broker is listening or has exited. */
   readonly listening: Promise<void>;
-  /** Asks every broker to stop, and kills what has not stopped in time. */
+  /** Stops all brokers, and kills any that do not exit within the grace period. */
   stop(): Promise<void>;
 }
 
-/** Numbers above `brokerCount` of the brokers that have used folders in `data`, up to `max`. */
+/**
+ * Returns the numbers of the added brokers that have an initialized data directory in `data`. Only numbers above
+ * `brokerCount` and up to `max` are considered.
+ */
 export async function furtherBrokers(data: string, brokerCount: number, max: number): Promise<number[]> {
   const found = await Promise.all(
     (await namesIn(data)).map(async (name) => {
@@ -88,12 +95,14 @@ export async function furtherBrokers(data: string, brokerCount: number, max: num
   return found.flat().sort((a, b) => a - b);
 }
 
-/** Names of the brokers that the cluster begins with, and of those that have been added. */
+/** Returns the IDs of the initial brokers followed by those of the added brokers. */
 export function localNames(brokerCount: number, further: readonly number[]): string[] {
   return [...Array.from({ length: brokerCount }, (_, i) => i + 1), ...further].map((number) => `n${number}`);
 }
 
-/** Nothing where there is no folder that can be read: a broker that needs it will say so. */
+/**
+ * Lists a directory. Returns an empty list if it is unreadable, because the broker that needs it reports the error.
+ */
 function namesIn(folder: string): Promise<string[]> {
   return readdir(folder).catch(() => []);
 }
@@ -138,7 +147,8 @@ export function startLocalCluster(options: LocalClusterOptions): LocalCluster {
     });
     children.set(id, child);
     const broker = { ...planned, pid: child.pid, isFurther };
-    // "close" comes when all that it printed has been read, so that what it said last is known.
+    // Use "close" and not "exit": it fires after stderr is fully read, so the broker's last error message is
+    // available.
     child.once('close', (code, signal) => {
       ended.add(id);
       waiting.delete(id);
@@ -188,7 +198,7 @@ function plan(
   return { id, address, peerAddress, args };
 }
 
-/** At least "info": that is how a broker says that it listens. */
+/** Returns the brokers' log level. It must include "info", because `up` waits for the "listening" log line. */
 function brokerLogLevel(env: LocalClusterOptions['env']): string {
   return logLevel(env) === 'debug' ? 'debug' : 'info';
 }

@@ -1,4 +1,4 @@
-/** What `bellwether up` tells a person: who leads what, what is not as it should be, what to try next. */
+/** Formats the output of `bellwether up`: the cluster summary, warnings and suggested next commands. */
 
 import { resolve } from 'node:path';
 import type { UserFiles } from '../../security/certificate-folder.js';
@@ -12,27 +12,27 @@ import { print } from '../base/output.js';
 import { programName } from '../base/program-name.js';
 import { partitionSection } from '../reports/topic-report.js';
 
-/** A local cluster that has come up, and what is known of it. */
+/** The state of a local cluster after startup. */
 export interface UpState {
   readonly cluster: Pick<
     LocalCluster,
     'brokers' | 'running' | 'waiting' | 'kafkaAddresses' | 'httpAddresses' | 'consoleUrls'
   >;
   readonly metadata: ClusterMetadata;
-  /** The other members, and where they are; empty when that could not be learned. */
+  /** IDs and inter-broker addresses of all cluster members. Empty if the broker list could not be fetched. */
   readonly members: readonly Pick<BrokerDescription, 'id' | 'peerAddress'>[];
-  /** Brokers that ended during the start. */
+  /** Brokers that exited during startup, by broker ID. */
   readonly ends: ReadonlyMap<string, BrokerEnd>;
-  /** What clients need; left out: without TLS. */
+  /** TLS files for clients. Undefined if TLS is disabled. */
   readonly tls?: UserFiles | undefined;
 }
 
-/** Prints the cluster as it has come up. `topic` is the one to show things with. */
+/** Prints the startup summary. `topic` is the topic to use in the suggested commands. */
 export async function introduce(io: CliIo, state: UpState, topic: string | undefined): Promise<void> {
   const { cluster, metadata } = state;
   const brokers = cluster.running.map(({ id, address, pid }) => `  ${id}  ${address}  pid ${String(pid)}`);
   await io.stdout.write(
-    `Cluster ${metadata.clusterId} is up; ${metadata.controller ?? 'nobody'} leads its metadata.\n` +
+    `Cluster ${metadata.clusterId} is up. Controller: ${metadata.controller ?? 'none'}.\n` +
       `${[...brokers, ...addressLines(cluster), ...notices(state)].join('\n')}\n\n`,
   );
   if (metadata.topics.length > 0) {
@@ -48,15 +48,13 @@ function addressLines({ running, kafkaAddresses, httpAddresses, consoleUrls }: U
   const http = running.flatMap(({ id }) => httpAddresses.get(id) ?? []);
   const consoles = running.flatMap(({ id }) => consoleUrls.get(id) ?? []);
   return [
-    ...(consoles.length === 0 ? [] : [`See it in a browser: ${consoles.join(' ')}`]),
-    ...(kafka.length === 0 ? [] : [`Kafka's clients connect to ${kafka.join(',')}`]),
-    ...(http.length === 0
-      ? []
-      : [`Metrics are at ${http.map((each) => `http://${each}/metrics`).join(' ')}`]),
+    ...(consoles.length === 0 ? [] : [`Web console: ${consoles.join(' ')}`]),
+    ...(kafka.length === 0 ? [] : [`Kafka clients connect to ${kafka.join(',')}`]),
+    ...(http.length === 0 ? [] : [`Metrics: ${http.map((each) => `http://${each}/metrics`).join(' ')}`]),
   ];
 }
 
-/** What is not as it should be, or not as it was at the last start. */
+/** Returns notices about membership changes, unavailable brokers and leaderless partitions. */
 export function notices(state: UpState): string[] {
   const { cluster, metadata } = state;
   const absent = metadata.brokers.filter(({ alive }) => !alive).map(({ id }) => absentText(state, id));
@@ -71,22 +69,25 @@ export function notices(state: UpState): string[] {
   ];
 }
 
-/** Undefined for a member that does not run: that is told of all members alike. */
+/**
+ * Returns the notice for a broker that exited during startup. Returns undefined for a member that is down, which
+ * `unavailableText` reports.
+ */
 function endedText({ metadata }: UpState, id: string, end: BrokerEnd): string | undefined {
   const member = metadata.brokers.find((broker) => broker.id === id);
-  if (member?.alive === true) return `${id} runs already, started by somebody else.`;
+  if (member?.alive === true) return `${id} is already running in another process.`;
   if (member !== undefined) return undefined;
   if (saysNoMember(end)) return `${id} was removed from the cluster; its data folder is not used any more.`;
-  return `${id} is no member and was not started: ${end.said ?? end.how}`;
+  return `${id} is not a cluster member and did not start: ${end.said ?? end.how}`;
 }
 
 function waitingText({ id, peerAddress }: LocalBroker): string {
-  return `${id} is no member; to make it one: ${programName()} broker add ${id}=${peerAddress}`;
+  return `${id} is not a cluster member. To add it, run: ${programName()} broker add ${id}=${peerAddress}`;
 }
 
 function absentText({ cluster, metadata, members, ends }: UpState, id: string): string {
   if (cluster.running.some((broker) => broker.id === id)) {
-    return `Warning: ${id} was started, and is not heard by the others`;
+    return `Warning: ${id} is running, but the other brokers cannot reach it`;
   }
   const said = ends.get(id)?.said;
   const args =
@@ -98,12 +99,15 @@ function absentText({ cluster, metadata, members, ends }: UpState, id: string): 
       cluster.running,
     );
   return (
-    `Warning: ${id} is a member and does not run${said === undefined ? '' : ` (${said})`}: start it with\n` +
+    `Warning: ${id} is a cluster member but is not running${said === undefined ? '' : ` (${said})`}. Start it with:\n` +
     `    ${programName()} ${args.join(' ')}`
   );
 }
 
-/** How to start a broker of which the cluster knows the addresses, but not the folder. */
+/**
+ * Returns the `serve` arguments for a member that `up` did not start, with a placeholder for its unknown data
+ * directory.
+ */
 function serveArgs(
   id: string,
   address: string,
@@ -113,15 +117,15 @@ function serveArgs(
   const peers = running.map((broker) => `${broker.id}=${broker.peerAddress}`).join(',');
   const or = (known: string): string => (known === '' ? 'HOST:PORT' : known);
   const where = ['--listen', or(address), '--peer-listen', or(peerAddress), '--peers', peers];
-  return ['serve', '--join', '--id', id, ...where, '--data', 'ITS_DATA_FOLDER'];
+  return ['serve', '--join', '--id', id, ...where, '--data', 'DATA_DIRECTORY'];
 }
 
-/** How commands get through to brokers that speak TLS. */
+/** Returns the `export` line that configures the CLI for TLS, or an empty string if TLS is disabled. */
 function certificatesText({ tls }: UpState): string {
   if (tls === undefined) return '';
   const at = (path: string): string => JSON.stringify(resolve(path));
   const names = `BELLWETHER_TLS_CA=${at(tls.ca)} BELLWETHER_TLS_CERT=${at(tls.cert)} BELLWETHER_TLS_KEY=${at(tls.key)}`;
-  return `Commands need its certificates:\n  export ${names}\n`;
+  return `To connect over TLS, set these variables:\n  export ${names}\n`;
 }
 
 function nextSteps(
@@ -129,7 +133,7 @@ function nextSteps(
   named: string | undefined,
 ): string {
   const address = running[0]?.address ?? '';
-  // On the ports of the default its commands find this cluster, whichever broker is gone.
+  // On the default ports, commands need no --bootstrap and find the cluster even if one broker is down.
   const isDefault = running.length === 0 || DEFAULT_BOOTSTRAP.split(',')[0] === address;
   const bootstrap = isDefault ? '' : ` --bootstrap ${address}`;
   if (topics.length === 0)
@@ -140,7 +144,7 @@ function nextSteps(
   if (shown?.leader === undefined) return `Try next:\n  ${programName()} metadata${bootstrap}`;
   const { topic, partition, leader } = shown;
   const pid = running.find(({ id }) => id === leader)?.pid;
-  // What is asked after the leader was killed must not be asked of the leader.
+  // Commands that run after the leader is killed must bootstrap from a different broker.
   const left = running.find(({ id }) => id !== leader)?.address ?? address;
   const elsewhere = DEFAULT_BOOTSTRAP.split(',').includes(left) && isDefault ? '' : ` --bootstrap ${left}`;
   return [
@@ -148,28 +152,32 @@ function nextSteps(
     `  echo hello | ${programName()} produce ${topic} --partition ${partition}${bootstrap}`,
     `  ${programName()} fetch ${topic} ${partition}${bootstrap}`,
     `  ${programName()} failover ${topic} ${partition} --failed-leader ${leader}${bootstrap}`,
-    `  ${programName()} leader ${topic} ${partition}${elsewhere}   # then kill -9 that broker, and ask again`,
+    `  ${programName()} leader ${topic} ${partition}${elsewhere}   # then kill -9 that broker and run this again`,
     ...(pid === undefined ? [] : [`  kill -9 ${String(pid)}   # ${leader}`]),
-    `  ${programName()} failovers --details${elsewhere}   # what happened, and where the time went`,
+    `  ${programName()} failovers --details${elsewhere}   # cause and timing of each failover`,
   ].join('\n');
 }
 
 /**
- * What the end of a broker means, and how to start it again. Nothing is said of a quorum: who is a member, and
- * whether brokers started elsewhere run, is not known here.
+ * Returns the message for a broker that exited after startup, with the command to restart it. The message does not
+ * mention the quorum, because `up` does not know the current membership or whether brokers started elsewhere are
+ * running.
  */
 export function lossText(broker: LocalBroker, end: BrokerEnd, running: readonly LocalBroker[]): string {
   const { id, args } = broker;
   if (saysNoMember(end)) return `${id} was removed from the cluster and has ended.`;
   const rest = running.length === 0 ? 'none' : running.map((each) => each.id).join(', ');
   return (
-    `Broker ${id} ended (${end.how}); still running of those started here: ${rest}.\n` +
-    'To start it again, in another terminal (stop it there too: this one will not):\n' +
+    `Broker ${id} ended (${end.how}). Local brokers still running: ${rest}.\n` +
+    'To start it again, run this in another terminal (Ctrl-C in this terminal will not stop it):\n' +
     `  ${programName()} ${args.join(' ')}`
   );
 }
 
-/** The end of the last broker; members that were started elsewhere may run on. */
+/**
+ * Returns the error for the exit of the last local broker. Members that were started elsewhere may still be
+ * running.
+ */
 export function noneLeft(): BellwetherError {
-  return new BellwetherError('SHUTTING_DOWN', 'none of the brokers that this command started is left');
+  return new BellwetherError('SHUTTING_DOWN', 'all brokers started by this command have exited');
 }

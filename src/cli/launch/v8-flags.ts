@@ -1,10 +1,10 @@
-/** Flags of V8 for a process that is a broker and nothing else: each holds for the whole process. */
+/** V8 flags for a dedicated broker process. Each flag affects the whole process. */
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * How much larger than what outlived the last full collection the heap, with the buffers that it holds, may become
- * before the next one, in percent of it. What a broker passes on are buffers outside of V8's heap. They count, while
- * so little else lives that V8 by itself, with 30 MB alive, collects all of it every 15 to 30 ms under load.
+ * Allowed heap growth between full garbage collections, as a percentage of the memory that survived the last one.
+ * Record data is held in off-heap buffers, which count toward this limit. With V8's default and a live heap of only
+ * 30 MB, a broker under load runs a full collection every 15 to 30 ms.
  */
 const HEAP_GROWING_PERCENT = 300;
 
@@ -13,8 +13,9 @@ export function letHeapGrow(): void {
 }
 
 /**
- * Has V8 compile all functions of the modules that `load` imports, and keep their bytecode. By itself it compiles a function
- * at its first call, and drops what has not run for a few collections: every failover would wait for the compiler.
+ * Makes V8 eagerly compile all functions in the modules that `load` imports, and retain their bytecode. By default,
+ * V8 compiles a function on its first call and flushes bytecode that has not run for a few garbage collections,
+ * which would add compile time to every failover.
  */
 export async function compiledAhead<Modules>(load: () => Promise<Modules>): Promise<Modules> {
   setFlagsFromString('--no-flush-bytecode');

@@ -1,6 +1,7 @@
 /**
- * A cluster as lines of JSON: topics with their settings and records, what consumer groups have committed, users and what
- * they may do. Tokens are left out: they would be worth nothing in another cluster, and something to a thief.
+ * Exports and imports a cluster as JSON lines: topics with their configs and records, committed offsets, users and
+ * grants. Tokens are not exported, because they are not valid in another cluster and would be a security risk if
+ * the export leaked.
  */
 
 import { createInterface } from 'node:readline';
@@ -16,11 +17,11 @@ import type {
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { jsonBytes } from '../base/output.js';
 
-/** Another number is another form. */
+/** Version of the export format. */
 const VERSION = 1;
-/** Records that are read, and sent, at a time. */
+/** Maximum number of records that an import passes to the producer in one call. */
 const RECORDS_AT_ONCE = 1_000;
-/** Topics of a cluster's own begin so. */
+/** Name prefix of internal topics, which are not exported. */
 const INTERNAL = '__';
 
 type JsonBytes = ReturnType<typeof jsonBytes>;
@@ -42,7 +43,10 @@ interface UserLine {
   readonly grants: readonly Grant[];
   readonly bytes_per_second: number;
 }
-/** Comes before the records: what was committed is among them. */
+/**
+ * A committed offset. These lines precede the records so that an import can translate each offset as it reads the
+ * records.
+ */
 interface OffsetLine extends PartitionRef {
   readonly kind: 'offset';
   readonly group: string;
@@ -56,7 +60,7 @@ interface RecordLine extends PartitionRef {
   readonly value: JsonBytes;
   readonly headers?: readonly (readonly [string, JsonBytes])[];
 }
-/** Its absence shows that the rest is missing. */
+/** The last line of an export. If it is missing, the export was truncated. */
 interface End {
   readonly kind: 'end';
   readonly records: number;
@@ -72,7 +76,11 @@ export interface Counts {
 
 export const noCounts = (): Counts => ({ topics: 0, records: 0, offsets: 0, users: 0 });
 
-/** @param names - Topics; all of them, and the users, where there are none. */
+/**
+ * Writes an export through `write` and adds the exported items to `counts`.
+ *
+ * @param names - Topics to export. If empty, all topics and all users are exported.
+ */
 export async function exportCluster(
   client: BellwetherClient,
   names: readonly string[],
@@ -84,7 +92,7 @@ export async function exportCluster(
   const summaries = (await client.admin.listTopics()).filter(({ topic }) => !topic.startsWith(INTERNAL));
   const missing = names.find((name) => !summaries.some(({ topic }) => topic === name));
   if (missing !== undefined) {
-    throw new BellwetherError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${missing}`);
+    throw new BellwetherError('UNKNOWN_TOPIC_OR_PARTITION', `topic ${missing} does not exist`);
   }
   const partitions: PartitionRef[] = [];
   for (const { topic, partitionCount, replicationFactor } of summaries) {
@@ -131,10 +139,11 @@ function recordLine({ topic, partition }: PartitionRef, record: ReadableRecord):
 }
 
 /**
- * Makes what an export has. Its topics must not be there yet, and their records get offsets from 0 on: what groups have
- * committed moves with the records.
+ * Restores an export. Its topics must not exist yet. Records get new offsets starting at 0, and committed offsets
+ * are translated to point to the same records.
  *
- * @throws BellwetherError INVALID_REQUEST for lines that are no export, or not all of one; or as the cluster refuses.
+ * @throws BellwetherError INVALID_REQUEST if the input is not a complete export, or any error that the cluster
+ * returns.
  */
 export async function importCluster(
   client: BellwetherClient,
@@ -145,7 +154,7 @@ export async function importCluster(
   let number = 0;
   let last: Line | undefined;
   const lines = createInterface({ input: Readable.from(input), crlfDelay: Infinity });
-  // The loop throws it; behind its end nobody is interested.
+  // The loop below throws read errors. This listener prevents an unhandled error event after the loop exits.
   lines.on('error', () => undefined);
   for await (const text of lines) {
     number += 1;
@@ -153,7 +162,7 @@ export async function importCluster(
     await importing.take(last);
   }
   if (last?.kind !== 'end' || last.records !== counts.records) {
-    throw invalid(`the export is cut off behind line ${number}`);
+    throw invalid(`the export is truncated after line ${number}`);
   }
   await importing.end();
 }
@@ -165,13 +174,17 @@ function parsed(text: string, number: number): Line {
   } catch {
     const isGzip = number === 1 && text.charCodeAt(0) === 0x1f;
     throw invalid(
-      isGzip ? 'the export is compressed: unpack it, as `gunzip` does' : `line ${number} is no JSON`,
+      isGzip
+        ? 'the export is compressed: decompress it with `gunzip` first'
+        : `line ${number} is not valid JSON`,
     );
   }
   const isBegin = line?.kind === 'bellwether-export';
-  if (number === 1 && !isBegin) throw invalid('the first line is not that of an export');
+  if (number === 1 && !isBegin) throw invalid('the input does not start with an export header');
   if (isBegin && (line as Begin).version !== VERSION) {
-    throw invalid(`the export has form ${(line as Begin).version}, and this release reads ${VERSION}`);
+    throw invalid(
+      `the export has format version ${(line as Begin).version}, but this release supports only version ${VERSION}`,
+    );
   }
   return line as Line;
 }
@@ -180,7 +193,10 @@ class Importing {
   readonly #client: BellwetherClient;
   readonly #counts: Counts;
   readonly #producer: ReturnType<BellwetherClient['producer']>;
-  /** By topic and partition: what is to be committed, and how many records came before it. */
+  /**
+   * Import state for each topic partition: the number of records imported so far, and the offsets to commit. `to`
+   * is the translated offset.
+   */
   readonly #partitions = new Map<
     string,
     { count: number; readonly offsets: (OffsetLine & { to?: number })[] }
@@ -246,7 +262,7 @@ class Importing {
     if (records.length > 0) await this.#producer.sendAll(this.#topic, records);
   }
 
-  /** Sends the rest, and commits what groups had committed. */
+  /** Sends the remaining records and commits the translated consumer group offsets. */
   async end(): Promise<void> {
     await this.#send();
     await this.#producer.close();

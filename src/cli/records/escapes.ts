@@ -1,12 +1,12 @@
-/** The escapes of kcat in flags: \n \r \t \0 \\ and \xHH, as bytes. One parser for all flags that take them. */
+/** Parses kcat's escape sequences in flag values: \n \r \t \0 \\ and \xHH. */
 import { InvalidArgumentError } from 'commander';
 
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '0': '\0', '\\': '\\' };
 
 /**
- * The bytes of `token`: one escape, or text without a backslash.
+ * Returns the bytes for `token`, which is either one escape sequence or text without a backslash.
  *
- * @throws InvalidArgumentError for an escape that it does not know.
+ * @throws InvalidArgumentError if the escape sequence is unknown.
  */
 export function escapedBytes(token: string): Uint8Array {
   if (!token.startsWith('\\')) return Buffer.from(token);
@@ -14,13 +14,15 @@ export function escapedBytes(token: string): Uint8Array {
   if (/^x[0-9a-fA-F]{2}$/.test(name)) return Uint8Array.of(Number.parseInt(name.slice(1), 16));
   const escaped = ESCAPES[name];
   if (escaped !== undefined) return Buffer.from(escaped);
-  throw new InvalidArgumentError(`"${token}" is unknown: use \\n \\r \\t \\0 \\\\ \\xHH.`);
+  throw new InvalidArgumentError(
+    `"${token}" is not a valid escape sequence. Use \\n \\r \\t \\0 \\\\ or \\xHH.`,
+  );
 }
 
 /**
- * Parses what separates key and value: at least one byte, escapes understood.
+ * Parses a key delimiter, which may contain escape sequences.
  *
- * @throws InvalidArgumentError when it is empty, or has an escape that is unknown.
+ * @throws InvalidArgumentError if the delimiter is empty or contains an unknown escape sequence.
  */
 export function delimiter(text: string): Uint8Array {
   if (text === '') throw new InvalidArgumentError('It must not be empty.');

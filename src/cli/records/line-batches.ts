@@ -1,32 +1,33 @@
-/** Cuts a stream of bytes into lines, and lines into batches worth sending. */
+/** Splits a byte stream into lines and groups the lines into batches for the producer. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 
-/** Lines of one batch at most. */
+/** Maximum number of lines in a batch. */
 export const BATCH_LINES_MAX = 5_000;
 
-/** Bytes of one batch at most, but for a single longer line. */
+/** Maximum size of a batch in bytes. A single longer line forms its own batch. */
 export const BATCH_BYTES_MAX = 256 * 1024;
 
 /**
- * Longest line in bytes: 1 MiB, the largest batch that a broker accepts, less the 61 bytes of its header and what a
- * record takes beside key and value. Whatever part of such a line is the key, the record fits.
+ * Maximum line length in bytes: the broker's 1 MiB batch limit minus the 61-byte batch header and the record
+ * overhead. The record fits regardless of how the line is split into key and value.
  */
 export const LINE_BYTES_MAX = 1_048_500;
 
-/** How long a batch that is not full waits for more lines, in milliseconds. */
+/** Time in milliseconds that a partial batch waits for more lines. */
 const LINGER_MS = 20;
 
 const NEWLINE = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 
 /**
- * Batches of at least one line each, line ends removed: CR LF where the first line ends so, as in files of Windows, else LF. A batch is given out when it is full, when the
- * input pauses, and at its end. Reads one chunk ahead.
+ * Yields non-empty batches of lines without their line endings. If the first line ends with CRLF, a trailing CR is
+ * stripped from every line. A batch is yielded when it is full, when the input pauses and when the input ends.
+ * Reads one chunk ahead.
  *
- * @param isCut - Asked at the end: true when the input was left in the middle, so that a last line without a line
- * end is a piece of one, and is not given out.
- * @throws BellwetherError RECORD_BATCH_TOO_LARGE at a line beyond LINE_BYTES_MAX, when every line before it was given
- * out.
+ * @param isInterrupted - Called at the end of the input. If it returns true, a final line without a line ending is
+ * considered incomplete and is dropped.
+ * @throws BellwetherError RECORD_BATCH_TOO_LARGE for a line longer than `LINE_BYTES_MAX`, after all earlier lines
+ * have been yielded.
  */
 export async function* lineBatches(
   input: AsyncIterable<Uint8Array>,
@@ -64,16 +65,16 @@ export async function* lineBatches(
   }
 }
 
-/** Holds the beginning of a line whose end has not come yet. */
+/** Splits chunks into lines, buffering an incomplete line until its end arrives. */
 class LineSplitter {
-  /** Of a line that is too long: neither it nor any line behind it is given out. */
+  /** The error for a line that is too long. Once it is set, no more lines are returned. */
   refusal: BellwetherError | undefined;
   #parts: Uint8Array[] = [];
   #sizeBytes = 0;
   #lineNumber = 1;
   #endsWithReturn: boolean | undefined;
 
-  /** The lines that `chunk` completes. */
+  /** Yields the lines that `chunk` completes. */
   *lines(chunk: Uint8Array): Generator<Uint8Array, void> {
     let start = 0;
     for (;;) {
@@ -87,7 +88,7 @@ class LineSplitter {
     }
   }
 
-  /** The last line, when the input does not end with a line end. */
+  /** Returns the final line if the input does not end with a newline. */
   end(): Uint8Array[] {
     return this.#sizeBytes > 0 ? [this.#take()] : [];
   }
@@ -113,14 +114,16 @@ class LineSplitter {
   }
 }
 
-/** Its failure is reported where it is awaited, which may be later. */
+/**
+ * Starts reading the next chunk. Suppresses the unhandled rejection, because the caller may await the result later.
+ */
 function nextChunk(chunks: AsyncIterator<Uint8Array>): Promise<IteratorResult<Uint8Array>> {
   const chunk = chunks.next();
   chunk.catch(() => undefined);
   return chunk;
 }
 
-/** What `promise` gives, or undefined when it takes longer than `waitMs`. */
+/** Returns the result of `promise`, or undefined if it does not settle within `waitMs`. */
 async function within<T>(promise: Promise<T>, waitMs: number): Promise<T | undefined> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<undefined>((resolve) => {

@@ -1,21 +1,24 @@
-/** The refusal of an offset that a command was told, at which nobody can read on: that of brokers. */
+/**
+ * Builds the OFFSET_OUT_OF_RANGE error for an offset given on the command line, with the same metadata as the
+ * broker's.
+ */
 import type { PartitionRef } from '../../client/index.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 
-/** Where a partition begins, and where it ends, exclusive. */
+/** A partition's log start offset (inclusive) and high watermark (exclusive). */
 export interface Bounds {
   readonly logStart: number;
   readonly highWatermark: number;
 }
 
-/** OFFSET_OUT_OF_RANGE with the bounds; `consequence` is what became of the command, if there is more to say. */
+/** Returns an OFFSET_OUT_OF_RANGE error that includes the valid range. `consequence` is appended to the message. */
 export function offsetOutOfRange(
   { topic, partition }: PartitionRef,
   offset: number,
   { logStart, highWatermark }: Bounds,
   consequence = '',
 ): BellwetherError {
-  const message = `offset ${offset} of ${topic}/${partition} is not in [${logStart}, ${highWatermark}]${consequence}`;
+  const message = `offset ${offset} of ${topic}/${partition} is outside the range [${logStart}, ${highWatermark}]${consequence}`;
   return new BellwetherError('OFFSET_OUT_OF_RANGE', message, {
     metadata: {
       topic,

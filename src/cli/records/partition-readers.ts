@@ -1,36 +1,48 @@
-/** Reads several partitions side by side, each in order, and hands on what comes one batch at a time. */
+/**
+ * Reads several partitions concurrently and delivers their records one batch at a time, in order within each
+ * partition.
+ */
 import type { BellwetherClient, ConsumedRecord, PartitionRef } from '../../client/index.js';
 import { FETCH_RECORDS_MAX } from '../../base/limits.js';
 
-/** Partitions that are asked at the same time, at most; each holds one answer of 1 MiB before it is decompressed, or one larger batch. */
+/**
+ * Maximum number of concurrent fetches. Each holds one response of up to 1 MiB before decompression, or a single
+ * larger batch.
+ */
 const READERS_MAX = 16;
 
-/** Longest wait of one call for a first record, in milliseconds: with a reader for each partition, and without. */
+/**
+ * Maximum time in milliseconds that a fetch waits for records. `WAIT_SHARED_MS` applies if there are more
+ * partitions than readers.
+ */
 const WAIT_MS = 1_000;
 const WAIT_SHARED_MS = 50;
 
-/** A partition to read. */
+/** The read position in one partition. */
 export interface Reading {
   readonly ref: PartitionRef;
-  /** Offset to read next. */
+  /** Next offset to read. */
   position: number;
-  /** Where to end, exclusive; undefined for never. */
+  /** Offset at which to stop (exclusive). Undefined to read indefinitely. */
   readonly end: number | undefined;
 }
 
 export interface ReadersOptions {
   readonly client: BellwetherClient;
   readonly readings: readonly Reading[];
-  /** Records still wanted in all. */
+  /** Returns the number of records still to be read across all partitions. */
   readonly wanted: () => number;
-  /** Takes the next records of a partition, in order; nothing is read beyond what it has taken. */
+  /**
+   * Receives the next records of a partition, in order. The partition is not fetched again until the promise
+   * resolves.
+   */
   readonly take: (partition: number, records: readonly ConsumedRecord[]) => Promise<void>;
   readonly signal: AbortSignal;
 }
 
 /**
- * Resolves when every partition is read to its end, when nothing more is wanted, or at the next answer after
- * `signal` has aborted. Rejects with the first failure.
+ * Reads the partitions until all have reached their end offsets or no more records are wanted. If `signal` is
+ * aborted, resolves after the fetches in flight return. Rejects with the first error.
  */
 export async function readPartitions(options: ReadersOptions): Promise<void> {
   const { readings, signal, wanted } = options;
@@ -71,7 +83,8 @@ async function readOnce(
     return;
   }
   await turn(async () => {
-    // Another partition may have had the last ones meanwhile.
+    // While this batch was queued, the read may have been aborted or other partitions may have reached the record
+    // limit.
     if (signal.aborted) return;
     const taken = records.filter(({ offset }) => offset < end).slice(0, wanted());
     await take(ref.partition, taken);
@@ -81,7 +94,7 @@ async function readOnce(
 
 type Turn = (work: () => Promise<void>) => Promise<void>;
 
-/** One after the other; after a failure no more. */
+/** Returns a function that runs tasks one at a time. After a task fails, no later task runs. */
 function turns(): Turn {
   let last: Promise<void> = Promise.resolve();
   return (work) => (last = last.then(work));

@@ -1,15 +1,15 @@
-/** Where `consume -o` begins. */
+/** Parses and resolves the start position of `consume --offset`. */
 import { InvalidArgumentError } from 'commander';
 import type { BellwetherClient, PartitionRef } from '../../client/index.js';
 import { moment, type Moment } from '../base/arguments.js';
 import { offsetOutOfRange } from './offset-error.js';
 
-/** `last` counts back from the end of each partition. */
+/** A start position. `last` counts back from the end of each partition. */
 export type Position = 'beginning' | 'end' | { readonly offset: number } | { readonly last: number } | Moment;
 
 /**
- * Parses `beginning`, `end`, an offset, `-N` for the last N records, or `@` and a time. `earliest` and `latest` are
- * understood, and so is kcat's `s@`.
+ * Parses `beginning`, `end`, an offset, `-N` for the last N records, or `@TIME`. Also accepts `earliest`, `latest`
+ * and kcat's `s@TIME`.
  */
 export function positionFlag(text: string): Position {
   if (text === 'beginning' || text === 'earliest') return 'beginning';
@@ -19,21 +19,22 @@ export function positionFlag(text: string): Position {
   const time = moment(text.replace(/^s@/, '@'));
   if (time !== undefined) return time;
   throw new InvalidArgumentError(
-    'It must be "beginning", "end", an offset, -N for the last N records, or "@" and a time.',
+    'It must be "beginning", "end", an offset, -N for the last N records, or @TIME.',
   );
 }
 
-/** Where a partition begins and ends at one moment; the offset to begin at, inside it. */
+/** The range of offsets to read from a partition. */
 export interface Extent {
   readonly start: number;
-  /** Exclusive. */
+  /** The high watermark when the range was resolved (exclusive). */
   readonly end: number;
 }
 
 /**
- * Asks the leader of a partition. A time after its last record is its end.
+ * Resolves a position to an offset range by querying the partition leader. A timestamp after the last record
+ * resolves to the end of the partition.
  *
- * @throws BellwetherError OFFSET_OUT_OF_RANGE for a named offset outside the partition.
+ * @throws BellwetherError OFFSET_OUT_OF_RANGE if an explicit offset is outside the partition's range.
  */
 export async function extentOf(client: BellwetherClient, ref: PartitionRef, at: Position): Promise<Extent> {
   const [{ offset: earliest }, { offset: end }] = await Promise.all([

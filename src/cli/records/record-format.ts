@@ -1,21 +1,23 @@
-/** How `consume -f` prints a record: kcat's format strings, compiled once, to bytes. */
+/** Compiles the kcat format strings of `consume --format` into functions that format a record as bytes. */
 import { InvalidArgumentError } from 'commander';
 import type { ConsumedRecord } from '../../client/index.js';
 import { escapedBytes } from './escapes.js';
 
-/** What a record is printed with. */
+/** A record with its topic and partition, as input to a format. */
 export interface Printed {
   readonly topic: string;
   readonly partition: number;
   readonly record: ConsumedRecord;
 }
 
-/** The bytes of one record. */
+/** Formats one record as bytes. */
 export type RecordFormat = (printed: Printed) => Uint8Array;
 
 type Piece = (printed: Printed) => Uint8Array | string;
 
-/** What follows a percent sign. `nullText` stands for a key or value that is null. */
+/**
+ * Returns the format specifiers, keyed by the character after `%`. `nullText` is printed for a null key or value.
+ */
 function fields(nullText: string): Readonly<Record<string, Piece>> {
   return {
     t: ({ topic }) => topic,
@@ -32,11 +34,11 @@ function fields(nullText: string): Readonly<Record<string, Piece>> {
 }
 
 /**
- * Compiles a format of kcat: %t topic, %p partition, %o offset, %k key, %s value, %K and %S their lengths in
- * bytes (-1 for null), %T timestamp in milliseconds, %h headers as key=value,..., %% a percent sign; and the
- * escapes \n \r \t \0 \\ and \xHH.
+ * Compiles a kcat format string. The specifiers are %t (topic), %p (partition), %o (offset), %k (key), %s (value),
+ * %K and %S (key and value length in bytes, -1 for null), %T (timestamp in milliseconds), %h (headers as
+ * key=value,...) and %% (percent sign). The escape sequences are \n \r \t \0 \\ and \xHH.
  *
- * @throws InvalidArgumentError that names what it does not know.
+ * @throws InvalidArgumentError if a specifier or escape sequence is unknown.
  */
 export function recordFormat(text: string, nullText: string): RecordFormat {
   const known = fields(nullText);
@@ -58,7 +60,7 @@ function pieceOf(token: string, known: Readonly<Record<string, Piece>>): Piece {
   if (token.startsWith('%')) {
     if (Object.hasOwn(known, name)) return known[name] ?? (() => '');
     throw new InvalidArgumentError(
-      `"${token}" is unknown: it has ${Object.keys(known).join(' ')} after "%".`,
+      `"${token}" is not a valid format specifier. "%" must be followed by one of: ${Object.keys(known).join(' ')}`,
     );
   }
   const bytes = escapedBytes(token);

@@ -1,6 +1,6 @@
 /**
- * Sends records of one topic through the SDK's producer, a bounded number under way, and counts what became of each:
- * the figures of `produce` are exact, whatever fails.
+ * Sends records to one topic through the SDK producer, with a bounded number in flight. Counts the outcome of every
+ * record so that `produce` reports exact totals even after a failure.
  */
 import type {
   BellwetherClient,
@@ -11,29 +11,30 @@ import type {
 import type { SettledRange } from '../../client/index.js';
 
 /**
- * Groups of records under way at most. As lineBatches makes them they have 256 KiB, or one line of 1 MiB: they always
- * fit into the buffer of the producer, so that none waits for room there and is overtaken by the next.
+ * Maximum number of `send` calls in flight. `lineBatches` yields at most 256 KiB, or one line of up to 1 MiB, per
+ * call. The calls therefore always fit in the producer's buffer, so none can block on buffer space and be overtaken
+ * by a later one.
  */
 const GROUPS_MAX = 16;
 
-/** What has been appended to one partition. */
+/** Summary of the records appended to one partition. */
 export interface Tally {
   readonly recordCount: number;
-  /** -1 with --acks 0. */
+  /** Offset of the first appended record, or -1 with `--acks 0`. */
   readonly firstOffset: number;
-  /** -1 with --acks 0. */
+  /** Offset of the last appended record, or -1 with `--acks 0`. */
   readonly lastOffset: number;
   readonly term: number;
 }
 
 export class RecordSender {
-  /** By partition. */
+  /** Summaries of the appended records, by partition number. */
   readonly tallies = new Map<number, Tally>();
-  /** Records, by what was told of them; bytes of keys and values of those that were appended. */
+  /** Record counts by outcome, and the total key and value bytes of the appended records. */
   readonly counts = { appended: 0, appendedBytes: 0, unknown: 0, notApplied: 0 };
-  /** Resolves at the first record that was not acknowledged. */
+  /** Resolves when the first record fails. */
   readonly failed: Promise<void>;
-  /** Why that was. */
+  /** The error of the first record that failed. */
   failure: BellwetherError | undefined;
   readonly #topic: string;
   readonly #producer: ReturnType<BellwetherClient['producer']>;
@@ -47,8 +48,8 @@ export class RecordSender {
   }
 
   /**
-   * Sends records to one partition, behind those before. Resolves once there is room for the next. After a failure
-   * nothing is sent any more: what is given then counts as not appended.
+   * Sends records to one partition, in order after earlier calls. Resolves when fewer than `IN_FLIGHT_SENDS_MAX`
+   * calls are in flight. After a failure, records are no longer sent and are counted as not appended.
    */
   async send(partition: number, records: readonly OutgoingRecord[]): Promise<void> {
     if (this.failure !== undefined) {
@@ -61,11 +62,11 @@ export class RecordSender {
       this.#underWay.delete(sent);
     });
     this.#underWay.add(sent);
-    sent.catch(() => undefined); // Awaited below, or by `end`.
+    sent.catch(() => undefined); // A rejection is handled below or in `end`.
     while (this.#underWay.size >= GROUPS_MAX) await Promise.race(this.#underWay);
   }
 
-  /** Resolves once every record has its outcome. */
+  /** Waits for the outcome of every record and closes the producer. */
   async end(): Promise<void> {
     await Promise.all(this.#underWay);
     await this.#producer.close();
@@ -95,7 +96,7 @@ function bytesOf({ key, value }: OutgoingRecord): number {
   return (key?.length ?? 0) + (value?.length ?? 0);
 }
 
-/** Groups may be answered out of their order. */
+/** Adds an acknowledged range to a partition's summary. Ranges may be acknowledged out of order. */
 function added(tally: Tally | undefined, { baseOffset, recordCount, term }: SettledRange): Tally {
   const lastOffset = baseOffset === -1 ? -1 : baseOffset + recordCount - 1;
   if (tally === undefined) return { recordCount, firstOffset: baseOffset, lastOffset, term };

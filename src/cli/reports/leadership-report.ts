@@ -1,9 +1,9 @@
-/** How changes of leadership are printed. Shared by the commands about leadership. */
+/** Table and JSON formats of leader changes, shared by the leadership commands. */
 import type { LeadershipChange, LeadershipTimeline } from '../../client/index.js';
 import { causeWords, timeText } from './leadership-words.js';
 import type { Cell, Section } from '../base/output.js';
 
-/** Heads of `changeRow`. Durations are in milliseconds. */
+/** Column headers for `changeRow`. Durations are in milliseconds. */
 const CHANGE_HEAD = [
   'when',
   'partition',
@@ -19,7 +19,7 @@ const CHANGE_HEAD = [
   'first\nwrite\nms',
 ] as const;
 
-/** The JSON form of a change. */
+/** Converts a leader change to its JSON format. */
 export function changeDocument(change: LeadershipChange) {
   return {
     sequence: change.sequence,
@@ -35,7 +35,10 @@ export function changeDocument(change: LeadershipChange) {
   };
 }
 
-/** The JSON form of a timeline: milliseconds to the microsecond, null for what there is not. */
+/**
+ * Converts a failover timeline to its JSON format. Durations are in milliseconds with three decimals, or null if
+ * not measured.
+ */
 export function timelineDocument(timeline: LeadershipTimeline | undefined) {
   if (timeline === undefined) return null;
   return {
@@ -48,12 +51,12 @@ export function timelineDocument(timeline: LeadershipTimeline | undefined) {
   };
 }
 
-/** The table of `changes`. */
+/** Returns a table with one row per leader change. */
 export function changeSection(changes: readonly LeadershipChange[]): Section {
   return { name: 'change', head: CHANGE_HEAD, rows: changes.map(changeRow) };
 }
 
-/** A change in the columns of the table. */
+/** Returns the table row for a leader change. */
 export function changeRow(change: LeadershipChange): readonly Cell[] {
   const { topic, partition, previousLeader, leader, term, cause, timeline } = change;
   return [
@@ -72,7 +75,7 @@ export function changeRow(change: LeadershipChange): readonly Cell[] {
   ];
 }
 
-/** Milliseconds with one decimal. */
+/** Formats milliseconds with one decimal place. */
 export function tenths(ms: number | undefined): string | undefined {
   return ms?.toFixed(1);
 }

@@ -1,4 +1,7 @@
-/** Says in words why leadership moved, where the time went, and what speaks against a replica. */
+/**
+ * Human-readable descriptions of leader changes and of a replica's eligibility to lead. Used by the CLI and the
+ * console.
+ */
 import type {
   LeadershipCause,
   LeadershipChange,
@@ -7,101 +10,104 @@ import type {
   ReplicaStanding,
 } from '../../client/index.js';
 
-/** From here on a duration is told in seconds. */
+/** Durations of at least this many milliseconds are shown in seconds. */
 const SECONDS_FROM_MS = 10_000;
 
-/** The cause in a word or two, such as "connection lost"; as it is when this version does not know it. */
+/**
+ * Returns a short label for a cause, such as "connection lost". A cause that this release does not recognize is
+ * returned unchanged.
+ */
 export function causeWords(cause: LeadershipCause): string {
   return cause.startsWith('CAUSE_') ? cause : cause.toLowerCase().replaceAll('_', ' ');
 }
 
-/** When it happened, as ISO 8601 in UTC. */
+/** Returns the time of a leader change in ISO 8601 format, in UTC. */
 export function timeText({ changedAtMs }: LeadershipChange): string {
   return new Date(changedAtMs).toISOString();
 }
 
 /**
- * One change as one sentence, such as "orders/0: n1 -> n2, term 4, 14.2 ms: the connection to n1 broke, noticed
- * after 3.1 ms; elected 6.0 ms later; first commit 5.1 ms later". Each "later" counts from the one before.
+ * Describes a leader change in one line, such as "orders/0: n1 -> n2, term 4, 14.2 ms: the connection to n1 was
+ * lost, detected after 3.1 ms; elected 6.0 ms later; first commit 5.1 ms later". Each duration is measured from the
+ * end of the previous phase.
  */
 export function changeSentence(change: LeadershipChange): string {
   const { topic, partition, term, timeline } = change;
   const head = `${topic}/${partition}: ${moveWords(change)}, term ${term}`;
   if (timeline === undefined) return `${head}: ${causeClause(change)}`;
   const { blockedMs, totalMs } = timeline;
-  const figure = blockedMs === undefined ? duration(totalMs) : `writes refused for ${duration(blockedMs)}`;
+  const figure = blockedMs === undefined ? duration(totalMs) : `writes blocked for ${duration(blockedMs)}`;
   return `${head}, ${figure}: ${[causeClause(change), ...phases(change, timeline)].join('; ')}`;
 }
 
-/** What became known of a change after it was told: the first write of the new leader. */
+/** Describes the new leader's first acknowledged write, which is reported after the leader change itself. */
 export function firstWriteSentence({ topic, partition, leader, term, timeline }: LeadershipChange): string {
   const first = duration(timeline?.firstWriteMs ?? 0);
   return `${topic}/${partition}: ${leader}, term ${term}: first write acknowledged ${first} after the first commit`;
 }
 
-/** What speaks for and against a replica. */
+/** Describes a replica's role, its lag and any obstacles to its becoming the leader. */
 export function standingWords(standing: ReplicaStanding, preferredLeader: string): string {
   const { broker, leads, obstacles, lagEntries } = standing;
   const preferred = broker === preferredLeader ? ['preferred'] : [];
-  if (leads) return [...preferred, 'leads'].join(', ');
+  if (leads) return [...preferred, 'leader'].join(', ');
   const against = obstacles.map((obstacle) => obstacleWords(obstacle, standing));
-  const lag =
-    lagEntries === undefined || obstacles.includes('LAGGING') ? [] : [`lacks ${entries(lagEntries)}`];
-  return [...preferred, ...(against.length === 0 ? ['could take over'] : against), ...lag].join('; ');
+  const lag = lagEntries === undefined || obstacles.includes('LAGGING') ? [] : [describeLag(lagEntries)];
+  return [...preferred, ...(against.length === 0 ? ['eligible to lead'] : against), ...lag].join('; ');
 }
 
 function moveWords({ previousLeader, leader }: LeadershipChange): string {
-  if (previousLeader === undefined) return `${leader} leads`;
-  return previousLeader === leader ? `${leader} leads again` : `${previousLeader} -> ${leader}`;
+  if (previousLeader === undefined) return `${leader} elected`;
+  return previousLeader === leader ? `${leader} re-elected` : `${previousLeader} -> ${leader}`;
 }
 
 function causeClause({
   cause,
   leader,
-  previousLeader = 'the old leader',
+  previousLeader = 'the previous leader',
   timeline,
 }: LeadershipChange): string {
   const detectMs = timeline?.detectMs;
-  const noticed = detectMs === undefined ? '' : `, noticed after ${duration(detectMs)}`;
+  const noticed = detectMs === undefined ? '' : `, detected after ${duration(detectMs)}`;
   return `${causeText(cause, leader, previousLeader)}${noticed}`;
 }
 
-/** The cause as a clause, such as "the connection to n1 broke". */
+/** Describes the cause of a leader change as a clause, such as "the connection to n1 was lost". */
 export function causeText(cause: LeadershipCause, leader: string, old: string): string {
   switch (cause) {
     case 'CREATED':
-      return 'the partition is new';
+      return 'the partition was created';
     case 'CONNECTION_LOST':
-      return `the connection to ${old} broke`;
+      return `the connection to ${old} was lost`;
     case 'HEARTBEAT_MISSED':
-      return `${old} fell silent`;
+      return `${old} stopped sending heartbeats`;
     case 'REQUESTED':
-      return 'somebody asked for it';
+      return 'a client requested the leader change';
     case 'SHUTDOWN':
-      return `${old} was being stopped`;
+      return `${old} was shutting down`;
     case 'DISK_STALLED':
-      return `the disk of ${old} did not answer`;
+      return `the disk of ${old} stalled`;
     case 'BALANCED':
-      return `${leader} is preferred, and got it back`;
+      return `leadership returned to the preferred leader ${leader}`;
     case 'REASSIGNED':
-      return `the replica of ${old} was moved away`;
+      return `the replica on ${old} was reassigned`;
     case 'QUORUM_LOST':
-      return `${old} heard from no quorum`;
+      return `${old} lost contact with a quorum`;
     case 'RESTARTED':
-      return 'the replicas had been started again';
+      return 'the replicas restarted';
     case 'DISK_FULL':
-      return `the disk of ${old} was short of room`;
+      return `${old} was low on disk space`;
     case 'UNKNOWN':
-      return 'the cause is not known';
+      return 'the cause is unknown';
     default:
-      return `${cause}, a cause that this version does not know`;
+      return `unrecognized cause ${cause}`;
   }
 }
 
-/** What followed the cause, each counted from the one before. */
+/** Describes the phases after failure detection. Each duration is measured from the end of the previous phase. */
 function phases(change: LeadershipChange, timeline: LeadershipTimeline): string[] {
   const { electMs, commitMs, blockedMs, firstWriteMs } = timeline;
-  const ordered = blockedMs === undefined ? 'later' : 'after the order';
+  const ordered = blockedMs === undefined ? 'later' : 'after the transfer request';
   return [
     ...(electMs === undefined ? [] : [`elected ${duration(electMs)} ${ordered}${termsInVain(change)}`]),
     `first commit ${duration(commitMs)} ${electMs === undefined ? 'after the election' : 'later'}`,
@@ -109,38 +115,43 @@ function phases(change: LeadershipChange, timeline: LeadershipTimeline): string[
   ];
 }
 
-/** Terms that passed meanwhile without a leader who committed, such as after a split vote. */
+/**
+ * Returns a remark on how many terms were skipped without an established leader, for example after a split vote.
+ */
 function termsInVain({ term, previousTerm }: LeadershipChange): string {
   const count = previousTerm === 0 ? 0 : term - previousTerm - 1;
   if (count <= 0) return '';
-  return count === 1 ? ' (one term brought no leader)' : ` (${count} terms brought no leader)`;
+  return count === 1 ? ' (after 1 term without a leader)' : ` (after ${count} terms without a leader)`;
 }
 
 function obstacleWords(obstacle: LeadershipObstacle, { lagEntries, coolDownMs }: ReplicaStanding): string {
   switch (obstacle) {
     case 'NOT_HEARD_FROM':
-      return 'not heard from';
+      return 'unreachable';
     case 'LAGGING':
       return lagEntries === undefined
-        ? 'lags behind what is committed'
-        : `lags: lacks ${entries(lagEntries)}`;
+        ? 'lagging behind the commit index'
+        : `lagging by ${entries(lagEntries)}`;
     case 'COOLING_DOWN':
-      return `lost the lead a short while ago, left alone for ${duration(coolDownMs)} more`;
+      return `recently lost leadership, cool-down ends in ${duration(coolDownMs)}`;
     case 'LEARNER':
-      return 'being added, does not vote yet';
+      return 'learner, not yet a voter';
     case 'NO_QUORUM':
-      return 'could lead, but no quorum is heard from to elect it';
+      return 'eligible to lead, but no quorum is reachable to elect it';
     case 'BALANCE_OFF':
-      return 'could lead, but leadership does not move back by itself: the balance is off';
+      return 'eligible to lead, but leader balancing is disabled';
     case 'BALANCE_PENDING':
-      return 'could lead, and gets leadership back soon';
+      return 'eligible to lead, leader balancing will restore its leadership soon';
     default:
-      return `${obstacle}, which this version does not know`;
+      return `unrecognized obstacle ${obstacle}`;
   }
 }
 
+function describeLag(lagEntries: number): string {
+  return lagEntries === 0 ? 'caught up' : `${entries(lagEntries)} behind`;
+}
+
 function entries(count: number): string {
-  if (count === 0) return 'nothing';
   return count === 1 ? '1 entry' : `${count} entries`;
 }
 

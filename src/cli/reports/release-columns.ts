@@ -1,4 +1,4 @@
-/** What `health` and `broker list` tell of the release of each broker. */
+/** The version and feature level columns that `health` and `broker list` show for each broker. */
 
 export const RELEASE_HEAD = ['version', 'feature_level', 'cluster_feature_level'] as const;
 
@@ -8,7 +8,7 @@ interface Release {
   readonly clusterFeatureLevel?: number | undefined;
 }
 
-/** In the order of `RELEASE_HEAD`; null for what is not known. */
+/** Returns a broker's values in the order of `RELEASE_HEAD`, with null for unknown values. */
 export function releaseColumns({
   version,
   featureLevel,

@@ -1,9 +1,9 @@
-/** How topics and their partitions are printed. Shared by `topic` and `metadata`. */
+/** Table and JSON formats of topics and partitions, shared by the `topic` and `metadata` commands. */
 import type { TopicConfigEntry, TopicInfo } from '../../client/index.js';
 import { TOPIC_CHOICES } from '../../cluster/topic-config.js';
 import type { Section } from '../base/output.js';
 
-/** The JSON form of a topic. */
+/** Converts a topic to its JSON format. */
 export function topicDocument({ topic, partitions }: TopicInfo) {
   return {
     topic,
@@ -18,18 +18,18 @@ export function topicDocument({ topic, partitions }: TopicInfo) {
   };
 }
 
-/** The JSON form of one entry of a topic's configuration; a choice is shown as Kafka writes it. */
+/** Converts a topic config to its JSON format. Enumerated values use Kafka's names, such as `compact`. */
 export function configDocument({ name, value, source, unit }: TopicConfigEntry) {
   return { name, value: TOPIC_CHOICES[name]?.[value] ?? value, source, unit };
 }
 
-/** The table of a topic's configuration. */
+/** Returns a table with one row per topic config. */
 export function configSection(config: readonly TopicConfigEntry[]): Section {
   const rows = config.map((entry) => Object.values(configDocument(entry)));
   return { name: 'config', head: ['name', 'value', 'source', 'unit'], rows };
 }
 
-/** The table of all partitions of `topics`. */
+/** Returns a table with one row per partition of `topics`. */
 export function partitionSection(topics: readonly TopicInfo[]): Section {
   return {
     name: 'partition',

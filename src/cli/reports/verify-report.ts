@@ -1,16 +1,20 @@
-/** How `bellwether verify` shows how far it is, and its verdict. */
+/** Formats the progress and the result of `bellwether verify`. */
 import type { Anomaly } from '../../history/anomaly.js';
 import type { Verdict } from '../../verify/verdict.js';
 import type { Progress } from '../../verify/verify.js';
 import type { Report, Section } from '../base/output.js';
 
-/** How far a run is, in one line. @param seconds - How long the writing goes on. */
+/**
+ * Returns the status line for a run in progress.
+ *
+ * @param seconds - Planned duration of the workload.
+ */
 export function progressText(
   { phase, elapsedS, acknowledged, unknown, failovers, faults, broken }: Progress,
   seconds: number,
 ): string {
   const time = phase === 'writing' ? `${elapsedS.toFixed(0)} of ${seconds} s` : phase;
-  const now = broken === undefined ? '' : `; now ${broken}`;
+  const now = broken === undefined ? '' : `; active fault: ${broken}`;
   return `${time}: ${acknowledged} acknowledged, ${unknown} unknown, ${faults} faults, ${failovers} failovers${now}`;
 }
 
@@ -20,7 +24,8 @@ export function verdictReport(verdict: Verdict): Report {
   const counted = Object.entries(faults).map(([fault, count]) => `${fault} ${count}`);
   const facts = { ...row, faults: counted, unreadable, brokers_down };
   const sections: Section[] = [
-    // In a pipe a line each, its name first: nobody counts to the fifteenth column.
+    // Give each field its own section, so that tab-separated output has one labelled line per field instead of one
+    // wide row.
     ...Object.entries(facts).map(([name, value]) => ({ name, head: [name], rows: [[value]] })),
     {
       name: 'partition',
@@ -73,15 +78,15 @@ function prose(verdict: Verdict): string {
     ({ partition, longestUnavailableMs }) => `${partition}: ${longestUnavailableMs.toFixed(0)} ms`,
   );
   const lines = [
-    `${ok ? 'OK: every promise was kept' : 'NOT OK'} (${drivenS.toFixed(1)} s${endedEarly ? ', ended early' : ''}).`,
-    `  records        ${acknowledged} acknowledged, ${unknown} of unknown outcome, ${refused} refused`,
+    `${ok ? 'OK: no anomalies found' : 'NOT OK'} (${drivenS.toFixed(1)} s${endedEarly ? ', stopped early' : ''}).`,
+    `  records        ${acknowledged} acknowledged, ${unknown} with unknown outcome, ${refused} rejected`,
     `  read back      ${found} found, ${missing} missing; ${verdict.replicasRead} replicas read to the end`,
     `  faults         ${faults.length === 0 ? 'none' : faults.join(', ')}; ${verdict.failovers} failovers`,
     `  longest wait   for an acknowledgement, by partition: ${waits.join(', ')}`,
     ...verdict.unreadable.map((what) => `  unreadable     ${what}`),
     ...verdict.brokersDown.map((id) => `  down           ${id}: its replicas were not read`),
     ...verdict.anomalies.map(({ kind, text }) => `  ${kind}: ${text}`),
-    ...(ok ? [] : [`  Topic ${topic} is left as it is.`]),
+    ...(ok ? [] : [`  Topic ${topic} was retained for inspection.`]),
   ];
   return `${lines.join('\n')}\n`;
 }

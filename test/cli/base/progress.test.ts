@@ -29,5 +29,5 @@ it('stays on one line of a terminal, and leaves it at the end', async () => {
 
 it('an end of the time says how far it was and where to look', () => {
   const { message } = new UnfinishedError(5, 'moved 0/1', 'broker list');
-  expect(message).toMatch(/^not done after 5 s: moved 0\/1\n.*background; ".*bellwether broker list"/);
+  expect(message).toMatch(/^timed out after 5 s: moved 0\/1\n.*background.* Run ".*bellwether broker list"/);
 });

@@ -23,9 +23,9 @@ async function read(bytes: Buffer, size: number): Promise<[string, string[]]> {
 
 it.each([
   ['UTF-8', Buffer.from(LINES), []],
-  ['UTF-8 with a byte-order mark', Buffer.from(MARK + LINES), ['the byte-order mark was left out']],
-  ['UTF-16 of Windows', Buffer.from(MARK + LINES, 'utf16le'), ['the input was read as UTF-16']],
-  ['UTF-16, the high byte first', utf16be(MARK + LINES), ['the input was read as UTF-16']],
+  ['UTF-8 with a byte-order mark', Buffer.from(MARK + LINES), ['skipped the byte-order mark']],
+  ['UTF-16 of Windows', Buffer.from(MARK + LINES, 'utf16le'), ['converting the input from UTF-16']],
+  ['UTF-16, the high byte first', utf16be(MARK + LINES), ['converting the input from UTF-16']],
 ])('reads %s, however it is cut into chunks', async (_name, bytes, notes) => {
   for (const size of [1, 2, 3, 5, 1000]) expect(await read(bytes, size)).toEqual([LINES, notes]);
 });

@@ -63,16 +63,16 @@ describe('serve --check', () => {
   });
 
   it.each([
-    [{ ...FILE, peerListen: 'x' }, {}, '"peerListen" is no setting; the nearest is "peer-listen"'],
-    [{ ...FILE, 'requir-tls': true, dat: 'x' }, {}, '"dat" is no setting; the nearest is "data"'],
-    [{ ...FILE, id: ['n1'] }, {}, '"id" has a value of the wrong kind'],
-    [{ ...FILE, rack: null }, {}, '"rack" has a value of the wrong kind'],
-    [{ ...FILE, listen: 'x' }, {}, 'listen in the file of --config: "x" is not of the form HOST:PORT'],
-    [{ ...FILE, data: undefined }, {}, '--data: is missing'],
+    [{ ...FILE, peerListen: 'x' }, {}, 'unknown setting "peerListen" (did you mean "peer-listen"?)'],
+    [{ ...FILE, 'requir-tls': true, dat: 'x' }, {}, 'unknown setting "dat" (did you mean "data"?)'],
+    [{ ...FILE, id: ['n1'] }, {}, '"id" has a value of the wrong type'],
+    [{ ...FILE, rack: null }, {}, '"rack" has a value of the wrong type'],
+    [{ ...FILE, listen: 'x' }, {}, 'listen in the config file: "x" is not a valid HOST:PORT address'],
+    [{ ...FILE, data: undefined }, {}, '--data: is required'],
     [FILE, { BELLWETHER_JOIN: 'yes' }, 'BELLWETHER_JOIN: must be true or false'],
     [FILE, { BELLWETHER_LEADER_BALANCE: 'no' }, 'BELLWETHER_LEADER_BALANCE: must be "on" or "off"'],
-    [[FILE], {}, 'must be an object'],
-    ['{"id": n1}', {}, 'is not JSON'],
+    [[FILE], {}, 'must contain a JSON object'],
+    ['{"id": n1}', {}, 'invalid JSON'],
   ])('refuses %j with %j', async (content, env, problem) => {
     const { exitCode, stdout, stderr } = await check(content, [], env);
     expect({ exitCode, stdout }).toEqual({ exitCode: 2, stdout: '' });
@@ -82,14 +82,16 @@ describe('serve --check', () => {
   it('says that a file is missing', async () => {
     const { exitCode, stderr } = await run(['serve', '--config', join(await folder(), 'none.json')]);
     expect(exitCode).toBe(2);
-    expect(stderr).toMatch(/--config .*none\.json: cannot be read: ENOENT/);
+    expect(stderr).toMatch(/--config .*none\.json: cannot read the file: ENOENT/);
   });
 
   it('warns of a variable that looks like a setting, and of no other', async () => {
     const env = { BELLWETHER_REQUIRE_TSL: 'true', BELLWETHER_TLS_CA: 'ca.crt', BELLWETHER_LOG: 'warn' };
     const { exitCode, stderr } = await check(FILE, [], env);
     expect(exitCode).toBe(0);
-    expect(stderr).toBe('bellwether: BELLWETHER_REQUIRE_TSL sets nothing; BELLWETHER_REQUIRE_TLS would\n');
+    expect(stderr).toBe(
+      'bellwether: ignoring unknown environment variable BELLWETHER_REQUIRE_TSL; did you mean BELLWETHER_REQUIRE_TLS?\n',
+    );
   });
 
   it('looks at the certificates', async () => {

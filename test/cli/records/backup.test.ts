@@ -82,7 +82,10 @@ describe('an export', () => {
     const { bootstrap, close } = await startCluster();
     onTestFinished(close);
     const { exitCode, stderr } = await run(['import', 'README.md', ...bootstrap]);
-    expect([exitCode, stderr]).toEqual([EXIT_CODE.failed, expect.stringContaining('line 1 is no JSON')]);
+    expect([exitCode, stderr]).toEqual([
+      EXIT_CODE.failed,
+      expect.stringContaining('line 1 is not valid JSON'),
+    ]);
   });
 
   it('does not touch the users of a cluster that has one of its topics', async () => {
@@ -95,10 +98,10 @@ describe('an export', () => {
   });
 
   it.each([
-    ['that is cut off', (text: string) => text.slice(0, text.lastIndexOf('{')), 'cut off'],
-    ['of another release', (text: string) => text.replace('"version":1', '"version":9'), 'form 9'],
-    ['that is none', () => 'hello\n', 'line 1 is no JSON'],
-    ['that is nothing', () => '', 'cut off'],
+    ['that is cut off', (text: string) => text.slice(0, text.lastIndexOf('{')), 'is truncated'],
+    ['of another release', (text: string) => text.replace('"version":1', '"version":9'), 'format version 9'],
+    ['that is none', () => 'hello\n', 'line 1 is not valid JSON'],
+    ['that is nothing', () => '', 'is truncated'],
     ['that is compressed', () => '\u001f\u008b', 'gunzip'],
   ])('%s is refused, and the refusal says so', async (_, damage, named) => {
     const { bootstrap, close } = await startCluster();

@@ -33,14 +33,14 @@ function change(different: Partial<LeadershipChange> = {}): LeadershipChange {
 describe('the sentence about a change', () => {
   it('tells what broke, and how long each step took after the one before', () => {
     expect(changeSentence(change())).toBe(
-      'orders/0: n1 -> n2, term 4, 14.2 ms: the connection to n1 broke, noticed after 3.1 ms; ' +
+      'orders/0: n1 -> n2, term 4, 14.2 ms: the connection to n1 was lost, detected after 3.1 ms; ' +
         'elected 6.0 ms later; first commit 5.1 ms later',
     );
   });
 
   it.each([
-    [5, 'elected 6.0 ms later (one term brought no leader); first'],
-    [7, 'elected 6.0 ms later (3 terms brought no leader); first'],
+    [5, 'elected 6.0 ms later (after 1 term without a leader); first'],
+    [7, 'elected 6.0 ms later (after 3 terms without a leader); first'],
   ])('tells of elections that nobody won: term %d after 3', (term, words) => {
     expect(changeSentence(change({ term, timeline: timeline({ electMs: 6 }) }))).toContain(words);
   });
@@ -58,18 +58,18 @@ describe('the sentence about a change', () => {
   it('tells of a planned move for how long writes were refused', () => {
     const moved = timeline({ electMs: 4, commitMs: 3.2, blockedMs: 9.75 });
     expect(changeSentence(change({ cause: 'REQUESTED', timeline: moved }))).toBe(
-      'orders/0: n1 -> n2, term 4, writes refused for 9.8 ms: somebody asked for it; ' +
-        'elected 4.0 ms after the order; first commit 3.2 ms later',
+      'orders/0: n1 -> n2, term 4, writes blocked for 9.8 ms: a client requested the leader change; ' +
+        'elected 4.0 ms after the transfer request; first commit 3.2 ms later',
     );
   });
 
   it('tells long times in seconds, and leaves out what nobody measured', () => {
     const slow = timeline({ totalMs: 12_340, commitMs: 12_340 });
     expect(changeSentence(change({ cause: 'QUORUM_LOST', timeline: slow }))).toBe(
-      'orders/0: n1 -> n2, term 4, 12.3 s: n1 heard from no quorum; first commit 12.3 s after the election',
+      'orders/0: n1 -> n2, term 4, 12.3 s: n1 lost contact with a quorum; first commit 12.3 s after the election',
     );
     expect(changeSentence(change({ timeline: undefined }))).toBe(
-      'orders/0: n1 -> n2, term 4: the connection to n1 broke',
+      'orders/0: n1 -> n2, term 4: the connection to n1 was lost',
     );
   });
 
@@ -80,22 +80,20 @@ describe('the sentence about a change', () => {
       previousTerm: 0,
       timeline: undefined,
     });
-    expect(changeSentence(born)).toBe('orders/0: n2 leads, term 4: the partition is new');
+    expect(changeSentence(born)).toBe('orders/0: n2 elected, term 4: the partition was created');
     const again = change({ cause: 'RESTARTED', previousLeader: 'n2', timeline: undefined });
-    expect(changeSentence(again)).toBe(
-      'orders/0: n2 leads again, term 4: the replicas had been started again',
-    );
+    expect(changeSentence(again)).toBe('orders/0: n2 re-elected, term 4: the replicas restarted');
   });
 
   it.each([
-    ['HEARTBEAT_MISSED', 'n1 fell silent', 'heartbeat missed'],
-    ['SHUTDOWN', 'n1 was being stopped', 'shutdown'],
-    ['DISK_STALLED', 'the disk of n1 did not answer', 'disk stalled'],
-    ['BALANCED', 'n2 is preferred, and got it back', 'balanced'],
-    ['REASSIGNED', 'the replica of n1 was moved away', 'reassigned'],
-    ['DISK_FULL', 'the disk of n1 was short of room', 'disk full'],
-    ['UNKNOWN', 'the cause is not known', 'unknown'],
-    ['CAUSE_99', 'CAUSE_99, a cause that this version does not know', 'CAUSE_99'],
+    ['HEARTBEAT_MISSED', 'n1 stopped sending heartbeats', 'heartbeat missed'],
+    ['SHUTDOWN', 'n1 was shutting down', 'shutdown'],
+    ['DISK_STALLED', 'the disk of n1 stalled', 'disk stalled'],
+    ['BALANCED', 'leadership returned to the preferred leader n2', 'balanced'],
+    ['REASSIGNED', 'the replica on n1 was reassigned', 'reassigned'],
+    ['DISK_FULL', 'n1 was low on disk space', 'disk full'],
+    ['UNKNOWN', 'the cause is unknown', 'unknown'],
+    ['CAUSE_99', 'unrecognized cause CAUSE_99', 'CAUSE_99'],
   ] as const)('names the cause %s', (cause, clause, words) => {
     expect(changeSentence(change({ cause, timeline: undefined }))).toBe(
       `orders/0: n1 -> n2, term 4: ${clause}`,
@@ -111,25 +109,28 @@ describe('what speaks against a replica', () => {
   }
 
   it.each([
-    [{ leads: true }, 'preferred, leads'],
-    [{ leads: true, broker: 'n2' }, 'leads'],
-    [{ broker: 'n2' }, 'could take over'],
-    [{ broker: 'n2', lagEntries: 0 }, 'could take over; lacks nothing'],
-    [{ broker: 'n2', lagEntries: 1 }, 'could take over; lacks 1 entry'],
-    [{ obstacles: ['LAGGING'], lagEntries: 2 }, 'preferred; lags: lacks 2 entries'],
-    [{ obstacles: ['LAGGING'] }, 'preferred; lags behind what is committed'],
+    [{ leads: true }, 'preferred, leader'],
+    [{ leads: true, broker: 'n2' }, 'leader'],
+    [{ broker: 'n2' }, 'eligible to lead'],
+    [{ broker: 'n2', lagEntries: 0 }, 'eligible to lead; caught up'],
+    [{ broker: 'n2', lagEntries: 1 }, 'eligible to lead; 1 entry behind'],
+    [{ obstacles: ['LAGGING'], lagEntries: 2 }, 'preferred; lagging by 2 entries'],
+    [{ obstacles: ['LAGGING'] }, 'preferred; lagging behind the commit index'],
     [
       { obstacles: ['NOT_HEARD_FROM', 'COOLING_DOWN'], coolDownMs: 12_000 },
-      'preferred; not heard from; lost the lead a short while ago, left alone for 12.0 s more',
+      'preferred; unreachable; recently lost leadership, cool-down ends in 12.0 s',
     ],
-    [{ obstacles: ['LEARNER'] }, 'preferred; being added, does not vote yet'],
-    [{ obstacles: ['NO_QUORUM'] }, 'preferred; could lead, but no quorum is heard from to elect it'],
+    [{ obstacles: ['LEARNER'] }, 'preferred; learner, not yet a voter'],
+    [{ obstacles: ['NO_QUORUM'] }, 'preferred; eligible to lead, but no quorum is reachable to elect it'],
     [
       { obstacles: ['BALANCE_OFF'], lagEntries: 0 },
-      'preferred; could lead, but leadership does not move back by itself: the balance is off; lacks nothing',
+      'preferred; eligible to lead, but leader balancing is disabled; caught up',
     ],
-    [{ obstacles: ['BALANCE_PENDING'] }, 'preferred; could lead, and gets leadership back soon'],
-    [{ obstacles: ['OBSTACLE_9'] }, 'preferred; OBSTACLE_9, which this version does not know'],
+    [
+      { obstacles: ['BALANCE_PENDING'] },
+      'preferred; eligible to lead, leader balancing will restore its leadership soon',
+    ],
+    [{ obstacles: ['OBSTACLE_9'] }, 'preferred; unrecognized obstacle OBSTACLE_9'],
   ] as const)('%j', (replica, words) => {
     expect(standing(replica)).toBe(words);
   });
