@@ -1,36 +1,37 @@
 /**
- * Where the record batches of a partition are: of each the log index, the offsets, the time and the size. Pure.
+ * In-memory index of a partition's record batches. It stores the log index, offsets, maximum timestamp and size of
+ * each batch. Performs no I/O.
  *
- * Each batch begins where the one before ended, the first at the base offset; or behind that, where those between were cleaned
- * away. Their offsets count for the next batch that there is.
+ * The first batch starts at the base offset, and each later batch starts at the end offset of the previous one. If
+ * log compaction removed batches, their offsets are attributed to the next remaining batch.
  *
- * Of batches that stand in segments only spans are kept, one for each segment: a span counts as one batch.
+ * The batches in a segment are merged into one span per segment. The index treats a span as a single batch.
  */
 
 import { invariant } from '../base/invariant.js';
 import { asLogIndex, type LogIndex } from '../raft/types.js';
 import { asOffset, type Offset } from '../records/offset.js';
 
-/** A batch, or a span of batches in a row. */
+/** A record batch, or a range of consecutive batches that is indexed as one. */
 export interface BatchSpan {
-  /** Log index of the (first) batch. */
+  /** Log index of the first batch in the span. */
   readonly index: LogIndex;
-  /** Offset behind its last record. */
+  /** Offset of the span's last record plus one. */
   readonly endOffset: Offset;
-  /** Of its records, in milliseconds since the Unix epoch; -1 when none has one. */
+  /** Largest record timestamp in milliseconds since the Unix epoch, or -1 if no record has a timestamp. */
   readonly maxTimestampMs: number;
   readonly bytes: number;
 }
 
 export class BatchIndex {
   #baseOffset: Offset;
-  /** Log indexes, ascending, and the exclusive end offset of each batch. */
+  /** Log index of each batch in ascending order. `#endOffsets` holds the exclusive end offset of each batch. */
   #indexes: number[] = [];
   #endOffsets: number[] = [];
-  /** Maximum timestamp of each batch in milliseconds, and the greatest of it and all before: never falls. */
+  /** Maximum timestamp of each batch in milliseconds. `#runningMaxTimestamps` holds the running maximum. */
   #maxTimestamps: number[] = [];
   #youngest: number[] = [];
-  /** Bytes of each batch and all before it, counted from where this index began. */
+  /** Cumulative size in bytes at the end of each batch, counted since the batch index was created. */
   #endBytes: number[] = [];
   #forgottenBytes = 0;
 
@@ -42,44 +43,50 @@ export class BatchIndex {
     return this.#indexes.length;
   }
 
-  /** Offset at which the first batch begins. */
+  /** Base offset of the first batch. */
   get baseOffset(): Offset {
     return this.#baseOffset;
   }
 
-  /** Offset behind the last batch: the next one begins there. */
+  /** Exclusive end offset of the last batch, which is the base offset of the next batch. */
   get endOffset(): Offset {
     return this.endOfFirst(this.count);
   }
 
-  /** Offset behind the first `count` batches. */
+  /** Returns the exclusive end offset of the first `count` batches. */
   endOfFirst(count: number): Offset {
     return asOffset(this.#endOffsets[count - 1] ?? this.#baseOffset);
   }
 
-  /** Log index of batch number `nth`, from 0; undefined behind the last. */
+  /** Returns the log index of the batch at zero-based position `nth`, or undefined if there is no such batch. */
   indexOf(nth: number): LogIndex | undefined {
     const index = this.#indexes[nth];
     return index === undefined ? undefined : asLogIndex(index);
   }
 
-  /** Greatest timestamp of the records of batch number `nth`; -1 for none. */
+  /** Returns the largest record timestamp in the batch at position `nth`, or -1 if it has none. */
   maxTimestampMs(nth: number): number {
     return this.#maxTimestamps[nth] ?? -1;
   }
 
-  /** Greatest timestamp that a record of any batch had, of those that are forgotten too; -1 for none. */
+  /**
+   * Largest record timestamp seen, including in batches removed from the start of the index, or -1 if there is
+   * none.
+   */
   get youngestMs(): number {
     return this.#youngest.at(-1) ?? -1;
   }
 
-  /** Bytes of all batches from number `nth` on. */
+  /** Returns the total size in bytes of the batches from position `nth` to the end. */
   bytesFrom(nth: number): number {
     return this.#bytesOfFirst(this.count) - this.#bytesOfFirst(nth);
   }
 
   push(baseOffset: Offset, { index, endOffset, maxTimestampMs, bytes }: BatchSpan): void {
-    invariant(baseOffset >= this.endOffset, 'offsets rise', { base: baseOffset, end: this.endOffset });
+    invariant(baseOffset >= this.endOffset, 'batch offsets must increase', {
+      base: baseOffset,
+      end: this.endOffset,
+    });
     this.#endBytes.push(this.#bytesOfFirst(this.count) + bytes);
     this.#indexes.push(index);
     this.#endOffsets.push(endOffset);
@@ -87,7 +94,7 @@ export class BatchIndex {
     this.#youngest.push(Math.max(maxTimestampMs, this.#youngest.at(-1) ?? -1));
   }
 
-  /** The first `count` batches. */
+  /** Returns the first `count` batches. */
   first(count: number): BatchSpan[] {
     return this.#indexes.slice(0, count).map((index, nth) => ({
       index: asLogIndex(index),
@@ -98,11 +105,13 @@ export class BatchIndex {
   }
 
   /**
-   * Makes one span of all those among the first `count` batches that begin between two neighbours of `starts`,
-   * which ascend. Returns how many are left of them.
+   * Merges the first `count` batches into one span per segment.
+   *
+   * @param starts First log index of each segment, in ascending order.
+   * @returns The number of spans that replace the batches.
    */
   collapse(count: number, starts: readonly LogIndex[]): number {
-    /** Numbers of the batches with which spans begin, and end. */
+    /** Position of the first batch of each span. `lasts` holds the position of the last batch. */
     const firsts: number[] = [];
     const lasts: number[] = [];
     const maxTimestamps: number[] = [];
@@ -130,7 +139,10 @@ export class BatchIndex {
     return firsts.length;
   }
 
-  /** Makes one span of the batches from number `from` up to `to`, at least one: cleaning has left `bytes` of them. */
+  /**
+   * Replaces the batches in the non-empty range [from, to) with one span after log compaction has reduced them to
+   * `bytes`.
+   */
   cleaned(
     from: number,
     to: number,
@@ -162,7 +174,7 @@ export class BatchIndex {
     }
   }
 
-  /** Forgets the first `count` batches. */
+  /** Removes the first `count` batches from the index. */
   forgetFirst(count: number): void {
     this.#baseOffset = this.endOfFirst(count);
     this.#forgottenBytes = this.#bytesOfFirst(count);
@@ -173,25 +185,27 @@ export class BatchIndex {
     this.#endBytes.splice(0, count);
   }
 
-  /** How many batches begin at or before the entry at `index`, all of them at the front. Binary search. */
+  /** Returns the number of batches whose log index is at most `index`. Uses binary search. */
   countUpToIndex(index: LogIndex): number {
     return firstFrom(0, this.count, (nth) => (this.#indexes[nth] ?? Infinity) > index);
   }
 
-  /** How many batches end at or below `offset`, all of them at the front. Binary search. */
+  /** Returns the number of batches whose end offset is at most `offset`. Uses binary search. */
   countUpTo(offset: Offset): number {
     return firstFrom(0, this.count, (nth) => (this.#endOffsets[nth] ?? Infinity) > offset);
   }
 
-  /** How many batches may go from the front so that the rest still has `bytes`. Binary search. */
+  /** Returns how many of the oldest batches can be deleted while retaining at least `bytes`. Uses binary search. */
   countBeyond(bytes: number): number {
     return firstFrom(0, this.count, (nth) => this.bytesFrom(nth + 1) < bytes);
   }
 
   /**
-   * Number of the first batch from number `from` on whose maximum timestamp is at least `timestampMs`; `count`
-   * when there is none. Times need not rise, their greatest so far does: binary search, and a walk only where
-   * a batch before `from`, or one forgotten, is younger than those behind it.
+   * Returns the position of the first batch at or after `from` whose maximum timestamp is at least `timestampMs`,
+   * or `count` if there is none.
+   *
+   * Timestamps are not monotonic, so the binary search runs on their running maximum. A linear scan follows only if
+   * a removed batch, or a batch before `from`, has a larger timestamp than the batches after it.
    */
   firstAtTime(from: number, timestampMs: number): number {
     const { count } = this;
@@ -200,7 +214,7 @@ export class BatchIndex {
     return nth;
   }
 
-  /** Number behind the last batch in [from, to) that has a timestamp; `from` when none has. */
+  /** Returns the position after the last batch in [from, to) that has a timestamp, or `from` if none has one. */
   endOfTimed(from: number, to: number): number {
     let end = to;
     while (end > from && (this.#maxTimestamps[end - 1] ?? -1) < 0) end -= 1;
@@ -212,7 +226,7 @@ export class BatchIndex {
   }
 }
 
-/** The first number in [low, high) from which on `holds` is true, `high` for none. Binary search. */
+/** Returns the first number in [low, high) that satisfies the monotonic predicate, or `high` if none does. */
 function firstFrom(low: number, high: number, holds: (nth: number) => boolean): number {
   while (low < high) {
     const middle = (low + high) >> 1;

@@ -1,10 +1,10 @@
 /**
- * What a partition keeps of one consumer group: its committed offset, and the generation that fences older
- * members of the group. Pure.
+ * The state that a partition stores for one consumer group: the committed offset, and the generation that fences
+ * stale group members. Performs no I/O.
  *
- * A group that counts generations raises its own with each change of what its members read. Its commits are ordered
- * with those of every other member by the log of the partition, so the rule below decides the same on every
- * replica, and a member that was replaced can never set the offset back.
+ * A group that uses generations increments its generation whenever the assignment changes. The partition's log
+ * orders the commits of all members, so `isFenced` gives the same result on every replica, and a replaced member
+ * can never move the committed offset back.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -25,27 +25,31 @@ import {
 export interface ConsumerGroupOffset {
   /** Next offset that the group will read. */
   readonly offset: Offset;
-  /** From 0 to 2^31 - 1; undefined for a group that counts none. */
+  /** Group generation, from 0 to 2^31 - 1. Undefined if the group does not use generations. */
   readonly generation: number | undefined;
-  /** By the clock of the leader that appended the commit, in milliseconds since the Unix epoch. */
+  /**
+   * Commit time in milliseconds since the Unix epoch, taken from the clock of the leader that appended the commit.
+   */
   readonly committedAtMs: number;
-  /** What the client has added for itself; left out for nothing. */
+  /** Offset metadata supplied by the client, if any. */
   readonly note?: string | undefined;
 }
 
-/** Bytes of a note in UTF-8, as in Kafka. */
+/** Maximum size of offset metadata in UTF-8 bytes. Matches Kafka's default `offset.metadata.max.bytes`. */
 export const NOTE_BYTES_MAX = 4_096;
 
-/** The consumer that commits. */
+/** The consumer that sends an offset commit. */
 export interface Committer {
   readonly generation: number | undefined;
-  /** Take the generation for this member alone: it must be higher than the one that is stored. */
+  /**
+   * Whether the member claims the generation exclusively. A claimed generation must be higher than the stored one.
+   */
   readonly claim: boolean;
 }
 
 /**
- * True when a commit may not take the place of what is stored: its generation is lower; or it claims one that
- * is not higher; or it has none, though the group counts them here.
+ * Returns whether an offset commit is fenced. If the group has a stored generation, a commit is fenced when it has
+ * no generation, has a lower generation, or claims a generation that is not higher.
  */
 export function isFenced(stored: ConsumerGroupOffset | undefined, { generation, claim }: Committer): boolean {
   if (stored?.generation === undefined) return false;
@@ -53,15 +57,18 @@ export function isFenced(stored: ConsumerGroupOffset | undefined, { generation, 
   return claim ? generation <= stored.generation : generation < stored.generation;
 }
 
-/** A generation that is undefined is written as this. */
+/** Serialized value of an undefined generation. */
 const NO_GENERATION = -1;
 
-/** Layout: offset varlong, generation varint (-1 for none), time of the commit varlong (varint.ts). */
+/**
+ * Returns the serialized size of a committed offset. Layout: offset (varlong), generation (varint, -1 for none),
+ * commit time (varlong). See varint.ts for the encodings.
+ */
 export function groupOffsetSize({ offset, generation, committedAtMs }: ConsumerGroupOffset): number {
   return varlongSize(offset) + varintSize(generation ?? NO_GENERATION) + varlongSize(committedAtMs);
 }
 
-/** Writes at `position` and returns where it ended. */
+/** Serializes a committed offset at `position` and returns the position after it. */
 export function writeGroupOffset(
   bytes: Uint8Array,
   position: number,
@@ -75,17 +82,25 @@ export function writeGroupOffset(
   return writeVarlong(bytes, next, committedAtMs);
 }
 
-/** Reads what `writeGroupOffset` wrote. @throws MalformedBytesError when it ends too early, or InvariantError. */
+/**
+ * Deserializes a committed offset written by `writeGroupOffset`.
+ *
+ * @throws MalformedBytesError if the input is truncated.
+ * @throws InvariantError if a field is out of range.
+ */
 export function readGroupOffset(cursor: ByteCursor): ConsumerGroupOffset {
   const offset = asOffset(readVarlong(cursor));
   const generation = readVarint(cursor);
   const committedAtMs = readVarlong(cursor);
-  invariant(generation >= NO_GENERATION, 'a generation counts from 0', { generation });
-  invariant(committedAtMs >= 0, 'a commit has a time', { committedAtMs });
+  invariant(generation >= NO_GENERATION, 'a generation must not be negative', { generation });
+  invariant(committedAtMs >= 0, 'a commit time must not be negative', { committedAtMs });
   return { offset, generation: generation === NO_GENERATION ? undefined : generation, committedAtMs };
 }
 
-/** Layout: size varint and UTF-8; it stands behind the offset, where there are notes. */
+/**
+ * Returns the serialized size of the offset metadata. Layout: size (varint), then UTF-8 text. In versions that
+ * support metadata, it follows the committed offset.
+ */
 export function noteSize({ note = '' }: ConsumerGroupOffset): number {
   const size = utf8Size(note);
   return varintSize(size) + size;
@@ -100,9 +115,9 @@ export function readNote(cursor: ByteCursor): Pick<ConsumerGroupOffset, 'note'> 
   return note === '' ? {} : { note };
 }
 
-/** What became of an offset commit. */
+/** The result of applying an offset commit. */
 export interface CommitSettlement {
   readonly index: LogIndex;
-  /** The generation that is stored and refused it; undefined when the commit took effect. */
+  /** The stored generation that fenced the commit, or undefined if the commit took effect. */
   readonly fencedBy: number | undefined;
 }

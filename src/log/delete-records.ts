@@ -1,19 +1,19 @@
-/** The payload of a Raft entry of kind DELETE_RECORDS: up to where a partition's records are deleted. Pure. */
+/** Serializes the payload of a DELETE_RECORDS Raft entry, which advances the log start offset. Performs no I/O. */
 
 import { invariant } from '../base/invariant.js';
 import { ByteCursor, MalformedBytesError } from '../records/byte-cursor.js';
 import { asOffset, type Offset } from '../records/offset.js';
 import { readVarlong, varlongSize, writeVarlong } from '../records/varint.js';
 
-/** First byte of the payload; another number is another layout. */
+/** Format version, stored in the first byte of the payload. */
 export const DELETE_RECORDS_VERSION = 1;
 
-/** The records below `beforeOffset` are deleted, as far as they are committed. */
+/** A command to delete the committed records below `beforeOffset`. */
 export interface DeleteRecords {
   readonly beforeOffset: Offset;
 }
 
-/** Layout: version byte, offset varlong (varint.ts). */
+/** Serializes a DELETE_RECORDS payload. Layout: version (1 byte), offset (varlong, see varint.ts). */
 export function encodeDeleteRecords(deletion: DeleteRecords): Uint8Array {
   const offset = asOffset(deletion.beforeOffset);
   const payload = new Uint8Array(1 + varlongSize(offset));
@@ -23,21 +23,21 @@ export function encodeDeleteRecords(deletion: DeleteRecords): Uint8Array {
 }
 
 /**
- * Reads what `encodeDeleteRecords` wrote. Damage breaks an invariant: the payload comes out of the Raft log,
- * whose checksum was right.
+ * Deserializes a payload written by `encodeDeleteRecords`. A malformed payload is an invariant violation, because
+ * it comes from the Raft log and has already passed its checksum.
  */
 export function decodeDeleteRecords(payload: Uint8Array): DeleteRecords {
   const cursor = new ByteCursor(payload);
   try {
     const version = cursor.readByte();
-    invariant(version === DELETE_RECORDS_VERSION, 'deletion of records of an unknown version', { version });
+    invariant(version === DELETE_RECORDS_VERSION, 'unknown DELETE_RECORDS payload version', { version });
     const beforeOffset = asOffset(readVarlong(cursor));
-    invariant(cursor.remainingBytes === 0, 'bytes follow a deletion of records', {
+    invariant(cursor.remainingBytes === 0, 'trailing bytes after the DELETE_RECORDS payload', {
       remainingBytes: cursor.remainingBytes,
     });
     return { beforeOffset };
   } catch (error) {
-    invariant(!(error instanceof MalformedBytesError), 'deletion of records is malformed', {
+    invariant(!(error instanceof MalformedBytesError), 'malformed DELETE_RECORDS payload', {
       error: String(error),
     });
     throw error;

@@ -1,29 +1,29 @@
 /**
- * What a partition is to keep of its records, and so which of its batches may go. Pure.
+ * Applies a partition's retention limits to determine which record batches can be deleted. Performs no I/O.
  *
- * Batches go whole, and those of one segment together (Kafka deletes segments for the same reason: no batch has
- * to be read to know which may go).
+ * Retention deletes whole batches, and deletes all batches of a segment together. As with Kafka's segment-based
+ * retention, the decision therefore does not require reading any batch.
  */
 
 import type { AppendTimes } from './append-times.js';
 import type { BatchIndex } from './batch-index.js';
 
-/** What a log is to keep. */
+/** The size and time retention limits of a partition. */
 export interface KeptRecords {
-  /** Oldest records go while the rest has as many bytes; undefined for no limit. */
+  /** Retention size. The oldest records are deleted as long as this many bytes remain. Undefined means no limit. */
   readonly bytes: number | undefined;
-  /** Records before this time go, in milliseconds since the Unix epoch; undefined for no limit. */
+  /** Retention cutoff in milliseconds since the Unix epoch. Older records are deleted. Undefined means no limit. */
   readonly sinceMs: number | undefined;
-  /** A record that claims to be of a later time counts from when it was appended. */
+  /** Current time. The age of a record with a later timestamp is measured from its append time. */
   readonly nowMs: number;
 }
 
 /**
- * How many batches from the front may go: those without which the log still has the bytes to keep, or those that
- * are too old, whichever are more. Records without a timestamp go with the next ones behind them that are too old.
+ * Returns how many of the oldest batches can be deleted under the size limit or the time limit, whichever deletes
+ * more. Records without a timestamp are deleted together with the next expired batch that follows them.
  *
- * @param deleted How many have gone already; at least that many are returned.
- * @param committed No more are returned.
+ * @param deleted Number of batches already deleted, which is the minimum result.
+ * @param committed Number of committed batches, which is the maximum result.
  */
 export function countExpired(
   batches: BatchIndex,

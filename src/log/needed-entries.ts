@@ -1,6 +1,6 @@
 /**
- * What of a partition's log must stay when it is cleaned, whatever the keys of its records say: a replica that reads the log
- * later must come to the same committed offsets, the same producers and the same end. Pure.
+ * Determines which entries log compaction must retain regardless of record keys. A replica that replays the
+ * compacted log must arrive at the same committed offsets, producer state and log end offset. Performs no I/O.
  */
 
 import { type Entry, ENTRY_KIND } from '../raft/types.js';
@@ -9,7 +9,7 @@ import { decodeDeleteRecords } from './delete-records.js';
 import { decodeOffsetCommit } from './offset-commit.js';
 import type { PartitionLog } from './partition-log.js';
 
-/** Whether a committed entry that holds no records still counts. */
+/** Returns whether log compaction must retain a committed entry that contains no records. */
 export function isNeeded(log: PartitionLog, { kind, payload }: Entry): boolean {
   switch (kind) {
     case ENTRY_KIND.NOOP:
@@ -33,8 +33,8 @@ export function isNeeded(log: PartitionLog, { kind, payload }: Entry): boolean {
 }
 
 /**
- * Whether a committed batch without records still counts: by it a replica knows where the log ends, or that a producer has sent
- * the batch already. Kafka keeps such batches too.
+ * Returns whether log compaction must retain a committed batch that has no records left. As in Kafka, an empty
+ * batch is retained if it determines the log end offset or is needed to detect a producer's duplicates.
  */
 export function isNeededEmpty(log: PartitionLog, header: BatchHeader): boolean {
   if (endOffsetOf(header) >= log.highWatermark) return true;

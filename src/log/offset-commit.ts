@@ -1,4 +1,7 @@
-/** The payload of a Raft entry of kind COMMIT_OFFSETS: one consumer group's offset in this partition. Pure. */
+/**
+ * Serializes the payload of a COMMIT_OFFSETS Raft entry, which holds one consumer group's offset for the partition.
+ * Performs no I/O.
+ */
 
 import { invariant } from '../base/invariant.js';
 import { ByteCursor, MalformedBytesError } from '../records/byte-cursor.js';
@@ -15,21 +18,27 @@ import {
   writeNote,
 } from './consumer-group-offset.js';
 
-/** First byte of the payload; another number is another layout. */
+/** Format version of a plain offset commit, stored in the first byte of the payload. */
 export const OFFSET_COMMIT_VERSION = 2;
-/** The same layout, of a deletion. Known from feature level 2 on. */
+/** Format version of an offset deletion, which has the same layout as a commit. Requires feature level 2. */
 export const OFFSET_DELETION_VERSION = 3;
-/** The layout of a commit, with a note behind it. Known from feature level 2 on, too. */
+/** Format version of an offset commit followed by offset metadata. Requires feature level 2. */
 export const NOTED_COMMIT_VERSION = 4;
 
-/** A consumer group has processed everything below `offset`. */
+/** An offset commit, which states that a consumer group has processed all records below `offset`. */
 export interface OffsetCommit extends ConsumerGroupOffset, Committer {
   readonly group: string;
-  /** All that the group has here is deleted instead, unless it has committed later than `committedAtMs`. */
+  /**
+   * Whether to delete the group's committed offset instead. Has no effect if the group committed after
+   * `committedAtMs`.
+   */
   readonly deletes?: boolean | undefined;
 }
 
-/** Layout: version byte, claim byte (1 or 0), group size varint, group in UTF-8, and as group-offset.ts says. */
+/**
+ * Serializes an offset commit. Layout: version (1 byte), claim flag (1 byte, 0 or 1), group name size (varint),
+ * group name (UTF-8), then the committed offset as defined in consumer-group-offset.ts.
+ */
 export function encodeOffsetCommit(commit: OffsetCommit): Uint8Array {
   const groupSize = utf8Size(commit.group);
   const isNoted = commit.deletes !== true && commit.note !== undefined;
@@ -49,8 +58,8 @@ export function encodeOffsetCommit(commit: OffsetCommit): Uint8Array {
 }
 
 /**
- * Reads what `encodeOffsetCommit` wrote. Damage breaks an invariant: the payload comes out of the Raft log,
- * whose checksum was right.
+ * Deserializes a payload written by `encodeOffsetCommit`. A malformed payload is an invariant violation, because it
+ * comes from the Raft log and has already passed its checksum.
  */
 export function decodeOffsetCommit(payload: Uint8Array): OffsetCommit {
   const cursor = new ByteCursor(payload);
@@ -59,17 +68,17 @@ export function decodeOffsetCommit(payload: Uint8Array): OffsetCommit {
     const deletes = version === OFFSET_DELETION_VERSION;
     const isNoted = version === NOTED_COMMIT_VERSION;
     const isKnown = deletes || isNoted || version === OFFSET_COMMIT_VERSION;
-    invariant(isKnown, 'offset commit of an unknown version', { version });
+    invariant(isKnown, 'unknown offset commit version', { version });
     const claim = cursor.readByte();
-    invariant(claim <= 1, 'a commit claims its generation or does not', { claim });
+    invariant(claim <= 1, 'the claim flag of an offset commit must be 0 or 1', { claim });
     const group = decodeUtf8(cursor.take(readVarint(cursor)));
     const stored = { ...readGroupOffset(cursor), ...(isNoted && readNote(cursor)) };
-    invariant(cursor.remainingBytes === 0, 'bytes follow an offset commit', {
+    invariant(cursor.remainingBytes === 0, 'trailing bytes after the offset commit', {
       remainingBytes: cursor.remainingBytes,
     });
     return { group, claim: claim === 1, ...stored, ...(deletes && { deletes }) };
   } catch (error) {
-    invariant(!(error instanceof MalformedBytesError), 'offset commit is malformed', {
+    invariant(!(error instanceof MalformedBytesError), 'malformed offset commit', {
       error: String(error),
     });
     throw error;

@@ -1,6 +1,6 @@
 /**
- * What a partition's state machine leaves for a restart of its own broker: its state, and where the batches
- * are of which it keeps spans only. Pure.
+ * Serializes the partition state that is stored in the broker's local checkpoint and restored on restart. It
+ * consists of the state machine's state and the batch index, with one span per segment. Performs no I/O.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -19,30 +19,33 @@ import {
 import type { BatchSpan } from './batch-index.js';
 import { unknownPartitionSnapshot } from './partition-snapshot.js';
 
-/** First byte of the data; another number is another layout. */
+/** Format version, stored in the first byte of the data. */
 const VERSION = 1;
-/** Of each span. */
+/** Number of varlong fields in a serialized span. */
 const SPAN_NUMBERS = 4;
 
-/** What the machine has made of the log up to `index`. */
+/** The serialized state of the partition's state machine after applying the log up to `index`. */
 export interface PartitionState {
   readonly index: LogIndex;
   readonly data: Uint8Array;
 }
 
 export interface PartitionCheckpoint {
-  /** All batches up to this entry are in `spans`; it is committed. */
+  /** Committed log index up to which `spans` covers all record batches. */
   readonly index: LogIndex;
-  /** Where the first span begins. */
+  /** Base offset of the first span. */
   readonly baseOffset: Offset;
   readonly spans: readonly BatchSpan[];
-  /** The rest of the state, as in a snapshot (partition-snapshot.ts). */
+  /** The remaining partition state, in the snapshot format of partition-snapshot.ts. */
   readonly state: Uint8Array;
 }
 
 /**
- * Layout: version byte, index varlong, base offset varlong, number of spans varint, of each: log index varlong,
- * end offset varlong, maximum timestamp varlong, bytes varlong; then the state (varint.ts).
+ * Serializes a partition checkpoint. Layout (see varint.ts for the encodings):
+ *
+ * - version (1 byte), index (varlong), base offset (varlong), span count (varint)
+ * - for each span: log index, end offset, maximum timestamp and size in bytes (all varlong)
+ * - the state
  */
 export function encodePartitionCheckpoint(checkpoint: PartitionCheckpoint): Uint8Array {
   const { index, baseOffset, spans, state } = checkpoint;
@@ -66,7 +69,10 @@ export function encodePartitionCheckpoint(checkpoint: PartitionCheckpoint): Uint
   return bytes;
 }
 
-/** What of a partition's checkpoint, or of the state in it, this release does not know. */
+/**
+ * Returns the unsupported format in a partition checkpoint or its embedded snapshot, or undefined if both are
+ * supported.
+ */
 export function unknownPartitionCheckpoint(data: Uint8Array): UnknownForm | undefined {
   const unknown = unknownVersion('a partition checkpoint', data[0], VERSION);
   if (unknown !== undefined) return unknown;
@@ -77,11 +83,15 @@ export function unknownPartitionCheckpoint(data: Uint8Array): UnknownForm | unde
   return unknownPartitionSnapshot(cursor.take(cursor.remainingBytes));
 }
 
-/** Reads what `encodePartitionCheckpoint` wrote, whose checksum was right. @throws InvariantError, MalformedBytesError */
+/**
+ * Deserializes data written by `encodePartitionCheckpoint`. The caller has already verified its checksum.
+ *
+ * @throws InvariantError or MalformedBytesError if the data is invalid.
+ */
 export function decodePartitionCheckpoint(data: Uint8Array): PartitionCheckpoint {
   const cursor = new ByteCursor(data);
   const version = cursor.readByte();
-  invariant(version === VERSION, 'partition checkpoint of an unknown version', { version });
+  invariant(version === VERSION, 'unknown partition checkpoint version', { version });
   const index = asLogIndex(readVarlong(cursor));
   const baseOffset = asOffset(readVarlong(cursor));
   const spans: BatchSpan[] = [];
@@ -96,7 +106,7 @@ export function decodePartitionCheckpoint(data: Uint8Array): PartitionCheckpoint
   return { index, baseOffset, spans, state: cursor.take(cursor.remainingBytes) };
 }
 
-/** What is left of the spans when the entries up to `compactedIndex` have gone, and where the first one begins. */
+/** Returns the spans that remain after the entries up to `compactedIndex` are discarded, and their base offset. */
 export function spansBehind(
   { spans, baseOffset }: PartitionCheckpoint,
   compactedIndex: LogIndex,

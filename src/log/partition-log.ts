@@ -1,16 +1,16 @@
 /**
- * The state machine of one partition: offsets of its record batches, log start offset, high watermark,
- * committed offsets of consumer groups, idempotent producers. Pure.
+ * The state machine of one partition. It tracks the offsets of record batches, the log start offset, the high
+ * watermark, the committed offsets of consumer groups and the state of idempotent producers. Performs no I/O.
  *
- * It follows the Raft log entry by entry, so it knows offsets of batches that are not committed yet;
- * what readers see ends at the high watermark.
+ * The state machine sees each Raft entry when it is appended, so it knows the offsets of uncommitted batches.
+ * Consumers can read only up to the high watermark.
  *
- * Pointers: logStartOffset <= highWatermark <= logEndOffset, the last two exclusive. Entries that hold no
- * batch (no-ops, memberships, offset commits, deletions) use a log index but no offset.
+ * Invariant: logStartOffset <= highWatermark <= logEndOffset, where the last two are exclusive. Entries without a
+ * record batch (no-ops, memberships, offset commits and deletions) use a log index but no offset.
  *
- * Once the records of the oldest entries are deleted, a snapshot may stand for these entries. It carries the
- * state of a later index, `effectIndex`: the effects of entries up to there are in it already, while the
- * batches behind the snapshot are still to come.
+ * After the records of the oldest entries are deleted, a snapshot can replace those entries. The snapshot contains
+ * the state as of a later index, `effectIndex`. It already includes the effects of all entries up to that index,
+ * but the record batches after the snapshot index still have to be replayed.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -39,27 +39,28 @@ import {
 import { ProducerState } from './producer-state.js';
 
 /**
- * Entries without records that pile up before it is worth a snapshot to be rid of them: a partition whose
- * records are deleted may go on to get offset commits, and a snapshot for each would double its writes.
+ * Number of entries without records that may accumulate before a snapshot is taken to discard them. A partition
+ * whose records are all deleted can still receive offset commits, and a snapshot per commit would double its
+ * writes.
  */
 const BARREN_ENTRIES_MAX = 1_024;
 
 const GROUP_OFFSET_BYTES_MAX = 26;
 
-/** What an entry does once it is committed. */
+/** An offset commit or record deletion that is applied when its entry is committed. */
 interface PendingEffect {
   readonly index: LogIndex;
   readonly effect: OffsetCommit | DeleteRecords;
 }
 
 export class PartitionLog {
-  /** For the leader to look up; only this class changes it. */
+  /** Idempotent producer state. The leader reads it to validate sequences, but only this class modifies it. */
   readonly producers = new ProducerState();
   readonly #appendTimes = new AppendTimes();
   #batches = new BatchIndex(asOffset(0));
-  /** How many of the batches are below the high watermark. */
+  /** Number of batches below the high watermark. */
   #committedBatches = 0;
-  /** Of entries that are in the log but not committed by Raft yet. */
+  /** Offset commits and record deletions that are in the log but not yet committed by Raft. */
   #pending: PendingEffect[] = [];
   readonly #committedOffsets = new Map<string, ConsumerGroupOffset>();
   #consumerGroupBytes = 0;
@@ -67,50 +68,52 @@ export class PartitionLog {
   #highWatermark = asOffset(0);
   #committedIndex = asLogIndex(0);
   #effectIndex = asLogIndex(0);
-  /** Entries up to here are gone. */
+  /** Log index of the last entry discarded by Raft log compaction. */
   #compactedIndex = asLogIndex(0);
 
   /**
-   * Smallest offset that can be read. Behind a snapshot the deletions are known before the batches are here
-   * again; till then nothing can be read, and it is the high watermark (I14).
+   * Lowest offset that can be read. After a snapshot is restored, record deletions are known before the batches
+   * have been replayed. Until then nothing is readable, and the value is capped at the high watermark (I14).
    */
   get logStartOffset(): Offset {
     return asOffset(Math.min(this.#logStartOffset, this.#highWatermark));
   }
 
-  /** Where the first batch that is left begins: it may hold deleted records too. */
+  /**
+   * Base offset of the oldest remaining batch. It can be below the log start offset if the batch is partly deleted.
+   */
   get firstOffset(): Offset {
     return this.#batches.baseOffset;
   }
 
-  /** Next offset to assign. */
+  /** Offset that the next appended record will get. */
   get logEndOffset(): Offset {
     return this.#batches.endOffset;
   }
 
-  /** First offset not known to be committed. */
+  /** First offset that is not known to be committed. */
   get highWatermark(): Offset {
     return this.#highWatermark;
   }
 
-  /** Effects of entries up to here are in the state, committed here or not. */
+  /** Highest log index whose effects are included in the state. It can exceed this replica's commit index. */
   get effectIndex(): LogIndex {
     return this.#effectIndex;
   }
 
-  /** Of the batches that are not deleted; one that holds deleted records too counts whole. */
+  /** Total size in bytes of the batches that are not deleted. A partly deleted batch counts in full. */
   get bytes(): number {
     return this.#batches.bytesFrom(this.#deletedBatches());
   }
 
-  /** Bytes of the committed batches from the one that holds `offset` on. */
+  /** Returns the total size in bytes of the committed batches, starting with the batch that contains `offset`. */
   bytesFrom(offset: Offset): number {
     const batches = this.#batches;
     const first = Math.min(batches.countUpTo(offset), this.#committedBatches);
     return batches.bytesFrom(first) - batches.bytesFrom(this.#committedBatches);
   }
 
-  /** The greatest timestamp of a committed record; -1 for none. */
+  /** Largest timestamp of any committed record, or -1 if there is none. */
   get youngestMs(): number {
     let youngestMs = -1;
     for (let nth = this.#deletedBatches(); nth < this.#committedBatches; nth++) {
@@ -119,34 +122,37 @@ export class PartitionLog {
     return youngestMs;
   }
 
-  /** Committed records from `offset` on; deleted ones do not count. */
+  /** Returns the number of committed records at or after `offset`, excluding deleted records. */
   countFrom(offset: number): number {
     return Math.max(0, this.#highWatermark - Math.max(offset, this.logStartOffset));
   }
 
-  /** Timestamp of the batch, or span, that holds the first of them; -1 for none. */
+  /**
+   * Returns the maximum timestamp of the batch or span that contains the first readable record at or after
+   * `offset`, or -1 if there is none.
+   */
   timestampFrom(offset: number): number {
     if (this.countFrom(offset) === 0) return -1;
     const from = asOffset(Math.max(offset, this.logStartOffset));
     return this.#batches.maxTimestampMs(this.#batches.countUpTo(from));
   }
 
-  /** What a consumer group has committed; undefined when that is nothing. */
+  /** Returns a consumer group's committed offset, or undefined if it has none. */
   committedOffset(group: string): ConsumerGroupOffset | undefined {
     return this.#committedOffsets.get(group);
   }
 
-  /** All consumer groups that have committed here. */
+  /** All consumer groups that have a committed offset for this partition. */
   get consumerGroups(): Iterable<readonly [group: string, committed: ConsumerGroupOffset]> {
     return this.#committedOffsets;
   }
 
-  /** What the consumer groups of this partition take in a snapshot, or a little more. */
+  /** Upper bound on the bytes that the consumer groups' committed offsets occupy in a snapshot. */
   get consumerGroupBytes(): number {
     return this.#consumerGroupBytes;
   }
 
-  /** Consumer groups whose last commit is older, `countMax` at most. */
+  /** Returns up to `countMax` consumer groups whose last offset commit is older than `timeMs`. */
   consumerGroupsBefore(timeMs: number, countMax: number): string[] {
     const found: string[] = [];
     for (const [group, { committedAtMs }] of this.#committedOffsets) {
@@ -169,12 +175,18 @@ export class PartitionLog {
     this.#consumerGroupBytes -= consumerGroupBytes(group, stored);
   }
 
-  /** To be called now and then, for `expired`: notes how far the log has come while it has records from the future. */
+  /**
+   * Records the current high watermark and time if the log contains timestamps in the future. Call this
+   * periodically so that `expired` can apply time-based retention to those records.
+   */
   noteTime(nowMs: number): void {
     if (this.#batches.youngestMs > nowMs) this.#appendTimes.note(this.#highWatermark, nowMs);
   }
 
-  /** Below which offset records may be deleted, so that what is to be kept stays; undefined for none. */
+  /**
+   * Returns the offset below which the retention limits allow records to be deleted, or undefined if none have
+   * expired.
+   */
   expired(kept: KeptRecords): Offset | undefined {
     const deleted = this.#deletedBatches();
     const expired = countExpired(this.#batches, kept, deleted, this.#committedBatches, this.#appendTimes);
@@ -183,7 +195,7 @@ export class PartitionLog {
 
   appended(entry: Entry): void {
     const { index, term, kind, payload } = entry;
-    invariant(index > this.#compactedIndex, 'entries follow the snapshot', { index });
+    invariant(index > this.#compactedIndex, 'an appended entry must follow the snapshot', { index });
     const isNew = index > this.#effectIndex;
     switch (kind) {
       case ENTRY_KIND.RECORD_BATCH: {
@@ -192,7 +204,7 @@ export class PartitionLog {
         const endOffset = endOffsetOf(header);
         this.#batches.push(baseOffset, { index, endOffset, maxTimestampMs, bytes: payload.length });
         if (isNew && header.producerId >= 0) {
-          // Sequences count the records that were sent, whatever is left of them.
+          // Sequence numbers count the records originally sent, including any that log compaction removed.
           const sent = { ...header, recordCount: endOffset - baseOffset };
           this.producers.appended(index, term, baseOffset, sent);
         }
@@ -208,28 +220,31 @@ export class PartitionLog {
       case ENTRY_KIND.MEMBERSHIP:
         break;
       case ENTRY_KIND.CLUSTER_COMMAND:
-        invariant(false, 'a partition holds no cluster commands', { index });
+        invariant(false, 'a partition log must not contain cluster commands', { index });
     }
   }
 
   truncatedFrom(index: LogIndex): void {
     this.#batches.truncateFrom(index);
-    invariant(this.logEndOffset >= this.#highWatermark, 'no committed record is truncated (I7)', { index });
+    invariant(this.logEndOffset >= this.#highWatermark, 'committed records must not be truncated (I7)', {
+      index,
+    });
     this.#pending = this.#pending.filter((pending) => pending.index < index);
     this.producers.truncatedFrom(index);
   }
 
   /**
-   * Takes in that all entries up to `index` are committed. Returns true when the high watermark moved.
+   * Applies all entries up to the commit index `index`. Returns whether the high watermark advanced.
    *
-   * @param settled Told of each offset commit that takes effect now, or is refused, and what is stored then.
+   * @param settled Called with the result of each offset commit that is applied or fenced.
    */
   committedTo(index: LogIndex, settled?: (settlement: CommitSettlement) => void): boolean {
     const before = this.#highWatermark;
     let applied = 0;
     for (const pending of this.#pending) {
       if (pending.index > index) break;
-      // One by one: how far a deletion goes depends on the batches before it, on every replica the same.
+      // Advance the high watermark before each entry. A deletion is capped at it and must be identical on all
+      // replicas.
       this.#advanceHighWatermark(pending.index);
       this.#apply(pending, settled);
       applied += 1;
@@ -243,8 +258,8 @@ export class PartitionLog {
   }
 
   /**
-   * Log index of the entry whose batch holds `offset`, or of the first one of the span that it is in; undefined
-   * when no committed batch does, or the record is deleted.
+   * Returns the log index of the batch that contains `offset`. If the batch is part of a span, returns the span's
+   * first log index. Returns undefined if the record is uncommitted or deleted.
    */
   indexOfOffset(offset: Offset): LogIndex | undefined {
     if (offset >= this.#highWatermark || offset < this.logStartOffset) return undefined;
@@ -252,8 +267,8 @@ export class PartitionLog {
   }
 
   /**
-   * Log index of the first entry whose committed batch, or span, has records from `from` on and a maximum
-   * timestamp of at least `timestampMs`; undefined when there is none.
+   * Returns the log index of the first committed batch or span that has records at or after `from` and a maximum
+   * timestamp of at least `timestampMs`. Returns undefined if there is none.
    */
   indexOfTime(from: Offset, timestampMs: number): LogIndex | undefined {
     const start = asOffset(Math.max(from, this.logStartOffset));
@@ -262,8 +277,8 @@ export class PartitionLog {
   }
 
   /**
-   * Highest committed index up to which no entry holds a record that is not deleted, so that a snapshot may
-   * stand for them all; 0 when that is not worth it. The log may keep more.
+   * Returns the highest committed log index up to which all records are deleted, so that a snapshot can replace the
+   * entries. Returns 0 if a snapshot is not worthwhile yet. The Raft log may retain more entries.
    */
   compactable(): LogIndex {
     const deleted = this.#deletedBatches();
@@ -274,12 +289,13 @@ export class PartitionLog {
   }
 
   /**
-   * The data of a snapshot at `compactable()`; when that is 0, of one at the index of the present snapshot.
+   * Serializes the state for a snapshot at `compactable()`, or at the current snapshot's index if `compactable()`
+   * is 0.
    *
-   * @param appliedIndex Index of the last `committedTo`.
+   * @param appliedIndex The index passed to the last call of `committedTo`.
    */
   snapshot(appliedIndex: LogIndex): Uint8Array {
-    invariant(appliedIndex === this.#committedIndex, 'a snapshot is taken of what has been applied', {
+    invariant(appliedIndex === this.#committedIndex, 'a snapshot must be taken at the last applied index', {
       appliedIndex,
       committedIndex: this.#committedIndex,
     });
@@ -293,17 +309,20 @@ export class PartitionLog {
   }
 
   /**
-   * Begins anew with a snapshot. The entries that the log has behind it are appended again.
+   * Resets the state machine to a snapshot. The caller then replays the entries that follow the snapshot.
    *
-   * A snapshot may be older than the state, when the leader's is from before the one that this replica had:
-   * then the state stays, and never goes back.
+   * The leader's snapshot can be older than the one that this replica already had. In that case the current state
+   * is retained, because the state must never move backward.
    */
   restored(snapshot: Snapshot): void {
     const decoded = decodePartitionSnapshot(snapshot.data);
     const { appliedIndex, baseOffset } = decoded;
     const { index } = snapshot;
-    invariant(appliedIndex >= index, 'a snapshot stands for applied entries (I14)', { appliedIndex, index });
-    invariant(baseOffset >= this.#highWatermark, 'the high watermark never goes back (I13)', {
+    invariant(appliedIndex >= index, 'a snapshot must cover only applied entries (I14)', {
+      appliedIndex,
+      index,
+    });
+    invariant(baseOffset >= this.#highWatermark, 'the high watermark must not decrease (I13)', {
       from: this.#highWatermark,
       to: baseOffset,
     });
@@ -316,7 +335,10 @@ export class PartitionLog {
     this.#compactedIndex = index;
   }
 
-  /** Nothing is pending then. A state that is not ahead of the present one is left out: none goes back. */
+  /**
+   * Replaces the current state with a snapshot's state if the snapshot is newer. Requires that no entries are
+   * pending.
+   */
   #adoptState({ appliedIndex, logStartOffset, committedOffsets, producers }: PartitionSnapshot): void {
     const isAhead = appliedIndex > this.#effectIndex;
     this.producers.restored(isAhead ? producers : undefined);
@@ -329,11 +351,12 @@ export class PartitionLog {
   }
 
   /**
-   * For a restart of this broker: the state, with a span for each segment instead of the batches in it. Batches
-   * are known by their span only from then on.
+   * Serializes the state for the broker's local checkpoint. As a side effect, the batches of each segment are
+   * permanently merged into one span in the batch index.
    *
-   * @param storedTo Entries up to here stand in segments, which begin at `segmentStarts`.
-   * @returns Undefined when there is nothing that a restart would not know from the log's snapshot.
+   * @param storedTo Log index of the last entry that is stored in a segment.
+   * @param segmentStarts First log index of each segment.
+   * @returns Undefined if the log's snapshot already contains everything that a restart needs.
    */
   checkpoint(storedTo: LogIndex, segmentStarts: readonly LogIndex[]): PartitionState | undefined {
     const index = asLogIndex(Math.min(storedTo, this.#committedIndex));
@@ -348,9 +371,11 @@ export class PartitionLog {
   }
 
   /**
-   * Begins with what `checkpoint` gave in an earlier life, behind `restored` if the log begins with a snapshot.
+   * Restores the state that `checkpoint` produced before a restart. If the log starts with a snapshot, call
+   * `restored` first.
    *
-   * @returns Entry behind which the log is to be appended again: that of the snapshot, if it is newer.
+   * @returns The log index after which entries must be replayed. This is the snapshot's index if the snapshot is
+   * newer.
    */
   resumed(data: Uint8Array): LogIndex {
     const checkpoint = decodePartitionCheckpoint(data);
@@ -365,18 +390,24 @@ export class PartitionLog {
     return index;
   }
 
-  /** Takes in that the entries up to `index` are gone: a snapshot taken here stands for them. */
+  /** Discards the batches up to `index` after a local snapshot has replaced their entries. */
   compactedTo(index: LogIndex): void {
-    invariant(index <= this.#committedIndex, 'only committed entries are compacted', { index });
+    invariant(index <= this.#committedIndex, 'only committed entries may be discarded by a snapshot', {
+      index,
+    });
     const deleted = this.#deletedBatches();
     const gone = this.#batches.countUpToIndex(index);
-    invariant(gone <= deleted, 'only deleted records are compacted', { index, gone, deleted });
+    invariant(gone <= deleted, 'only deleted records may be discarded by a snapshot', {
+      index,
+      gone,
+      deleted,
+    });
     this.#batches.forgetFirst(gone);
     this.#committedBatches -= gone;
     if (index > this.#compactedIndex) this.#compactedIndex = index;
   }
 
-  /** Takes in what cleaning has left of the committed entries from `first` to `last`. */
+  /** Updates the batch index after log compaction has rewritten the committed entries from `first` to `last`. */
   cleaned(first: LogIndex, last: LogIndex, left: Pick<BatchSpan, 'maxTimestampMs' | 'bytes'>): void {
     const from = this.#batches.countUpToIndex(asLogIndex(first - 1));
     const to = Math.min(this.#batches.countUpToIndex(last), this.#committedBatches);
@@ -385,7 +416,7 @@ export class PartitionLog {
     this.#committedBatches -= to - from - 1;
   }
 
-  /** How many committed batches hold deleted records only. */
+  /** Returns the number of committed batches that are entirely below the log start offset. */
   #deletedBatches(): number {
     return Math.min(this.#batches.countUpTo(this.#logStartOffset), this.#committedBatches);
   }
@@ -412,7 +443,10 @@ export class PartitionLog {
   }
 }
 
-/** Bytes of a name and a note in a snapshot, with the most that their sizes, offset, generation and time may take. */
+/**
+ * Returns an upper bound on the bytes that a consumer group's name, committed offset and offset metadata occupy in
+ * a snapshot.
+ */
 function consumerGroupBytes(group: string, { note = '' }: ConsumerGroupOffset): number {
   return utf8Size(group) + utf8Size(note) + GROUP_OFFSET_BYTES_MAX;
 }

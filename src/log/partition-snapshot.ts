@@ -1,9 +1,9 @@
 /**
- * The data of a partition's snapshot: what its state machine had come to when the snapshot was taken. Pure.
+ * Serializes the state of a partition's state machine for a Raft snapshot. Performs no I/O.
  *
- * The snapshot stands for the entries up to its index, and the log keeps the later ones. The state is that of
- * the applied index, which may be later: some entries that have taken effect still hold records that are
- * wanted.
+ * A snapshot replaces the entries up to its index, and the log retains the later entries. The serialized state is
+ * that of the applied index, which can be higher than the snapshot index, because some applied entries contain
+ * records that are still retained.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -31,27 +31,30 @@ import {
 } from './consumer-group-offset.js';
 import { type Producers, producersSize, readProducers, writeProducers } from './producer-snapshot.js';
 
-/** First byte of the data; another number is another layout. */
+/** Format version of a snapshot without offset metadata, stored in the first byte of the data. */
 const VERSION = 2;
-/** The same with a note behind the offset of each consumer group: written only where there is one. */
+/**
+ * Format version that adds offset metadata after each committed offset. Written only if some group has metadata.
+ */
 const NOTED_VERSION = 3;
 
 export interface PartitionSnapshot {
-  /** Entries up to here have taken effect. */
+  /** Log index of the last entry whose effects are included in the snapshot. */
   readonly appliedIndex: LogIndex;
   readonly logStartOffset: Offset;
-  /** Where the first batch behind the snapshot begins: the end offset of what is gone. */
+  /** Base offset of the first batch after the snapshot, which is the end offset of the discarded batches. */
   readonly baseOffset: Offset;
   readonly committedOffsets: ReadonlyMap<string, ConsumerGroupOffset>;
   readonly producers: Producers;
 }
 
 /**
- * Layout: version byte, applied index varlong, log start offset varlong, base offset varlong, number of
- * consumer groups varint, of each, by name: size varint, name in UTF-8, and as group-offset.ts says; then the
- * producers (producer-snapshot.ts). Numbers as in varint.ts.
+ * Serializes a partition snapshot. The same state produces the same bytes on every replica (I17). Layout (see
+ * varint.ts for the encodings):
  *
- * The same state gives the same bytes on every replica (I17).
+ * - version (1 byte); applied index, log start offset and base offset (varlong); consumer group count (varint)
+ * - for each group, sorted by name: name size (varint), name (UTF-8), committed offset (consumer-group-offset.ts)
+ * - the producer state (producer-snapshot.ts)
  */
 export function encodePartitionSnapshot(snapshot: PartitionSnapshot): Uint8Array {
   const { appliedIndex, logStartOffset, baseOffset } = snapshot;
@@ -70,7 +73,7 @@ export function encodePartitionSnapshot(snapshot: PartitionSnapshot): Uint8Array
     if (isNoted) position = writeNote(bytes, position, offset);
   }
   position = writeProducers(bytes, position, snapshot.producers);
-  invariant(position === bytes.length, 'a snapshot has the size that was computed');
+  invariant(position === bytes.length, 'a serialized snapshot must match its computed size');
   return bytes;
 }
 
@@ -91,21 +94,21 @@ function sizeOf(snapshot: PartitionSnapshot): number {
   return size;
 }
 
-/** What of a partition's snapshot this release does not know. */
+/** Returns the format version of a partition snapshot if this release does not support it, otherwise undefined. */
 export function unknownPartitionSnapshot(data: Uint8Array): UnknownForm | undefined {
   return data[0] === VERSION ? undefined : unknownVersion('a partition snapshot', data[0], NOTED_VERSION);
 }
 
 /**
- * Reads what `encodePartitionSnapshot` wrote. Damage breaks an invariant: the data comes out of the journal
- * or from the leader, and its checksum was right.
+ * Deserializes data written by `encodePartitionSnapshot`. Malformed data is an invariant violation, because it
+ * comes from the journal or the leader and has already passed its checksum.
  */
 export function decodePartitionSnapshot(data: Uint8Array): PartitionSnapshot {
   const cursor = new ByteCursor(data);
   try {
     const version = cursor.readByte();
     const isNoted = version === NOTED_VERSION;
-    invariant(isNoted || version === VERSION, 'partition snapshot of an unknown version', { version });
+    invariant(isNoted || version === VERSION, 'unknown partition snapshot version', { version });
     const appliedIndex = asLogIndex(readVarlong(cursor));
     const logStartOffset = asOffset(readVarlong(cursor));
     const baseOffset = asOffset(readVarlong(cursor));
@@ -115,13 +118,16 @@ export function decodePartitionSnapshot(data: Uint8Array): PartitionSnapshot {
       committedOffsets.set(group, { ...readGroupOffset(cursor), ...(isNoted && readNote(cursor)) });
     }
     const producers = readProducers(cursor);
-    invariant(cursor.remainingBytes === 0, 'bytes follow a partition snapshot', {
+    invariant(cursor.remainingBytes === 0, 'trailing bytes after the partition snapshot', {
       remainingBytes: cursor.remainingBytes,
     });
-    invariant(baseOffset <= logStartOffset, 'what is gone was deleted', { baseOffset, logStartOffset });
+    invariant(baseOffset <= logStartOffset, 'the base offset must not exceed the log start offset', {
+      baseOffset,
+      logStartOffset,
+    });
     return { appliedIndex, logStartOffset, baseOffset, committedOffsets, producers };
   } catch (error) {
-    invariant(!(error instanceof MalformedBytesError), 'partition snapshot is malformed', {
+    invariant(!(error instanceof MalformedBytesError), 'malformed partition snapshot', {
       error: String(error),
     });
     throw error;

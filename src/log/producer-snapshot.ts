@@ -1,4 +1,4 @@
-/** What a partition knows of its producers as bytes, for its snapshot (partition-snapshot.ts). Pure. */
+/** Serializes idempotent producer state for a partition snapshot (partition-snapshot.ts). Performs no I/O. */
 
 import { invariant } from '../base/invariant.js';
 import { asTerm } from '../raft/types.js';
@@ -14,10 +14,13 @@ import {
 } from '../records/varint.js';
 import { PRODUCER_WINDOW_BATCHES, type ProducerBatch, type ProducerWindow } from './producer-state.js';
 
-/** By producer id, in the order of the last append, which is part of the state: the oldest is forgotten first. */
+/**
+ * Producer state by producer ID, ordered by last append. The order is part of the state, because the least recently
+ * active producer is evicted first.
+ */
 export type Producers = ReadonlyMap<number, ProducerWindow>;
 
-/** Bytes that `writeProducers` will write. */
+/** Returns the number of bytes that `writeProducers` will write. */
 export function producersSize(producers: Producers): number {
   let size = varintSize(producers.size);
   for (const [id, { epoch, batches }] of producers) {
@@ -31,10 +34,13 @@ export function producersSize(producers: Producers): number {
 }
 
 /**
- * Layout: number of producers varint; of each: id varlong, epoch varint, number of batches varint; of each
- * batch, oldest first: first and last sequence varint, base offset varlong, term varlong (varint.ts).
+ * Serializes the producer state. Layout (see varint.ts for the encodings):
  *
- * @returns The position behind.
+ * - producer count (varint)
+ * - for each producer: ID (varlong), epoch (varint), batch count (varint)
+ * - for each of its batches, oldest first: first and last sequence (varint), base offset and term (varlong)
+ *
+ * @returns The position after the last byte written.
  */
 export function writeProducers(bytes: Uint8Array, position: number, producers: Producers): number {
   let next = writeVarint(bytes, position, producers.size);
@@ -52,14 +58,18 @@ export function writeProducers(bytes: Uint8Array, position: number, producers: P
   return next;
 }
 
-/** Reads what `writeProducers` wrote. @throws MalformedBytesError, or InvariantError, for anything else. */
+/**
+ * Deserializes producer state written by `writeProducers`.
+ *
+ * @throws MalformedBytesError or InvariantError if the data is invalid.
+ */
 export function readProducers(cursor: ByteCursor): Producers {
   const producers = new Map<number, ProducerWindow>();
   for (let left = readVarint(cursor); left > 0; left--) {
     const id = readVarlong(cursor);
     const epoch = readVarint(cursor);
     const count = readVarint(cursor);
-    invariant(count >= 1 && count <= PRODUCER_WINDOW_BATCHES, 'a producer of as many batches as are kept', {
+    invariant(count >= 1 && count <= PRODUCER_WINDOW_BATCHES, 'producer batch count is out of range', {
       id,
       count,
     });

@@ -1,10 +1,10 @@
 /**
- * What a partition knows of its idempotent producers, so that a batch that is sent again is appended once.
- * Pure. The rules are those of Kafka (ProducerStateManager, ProducerAppendInfo, ProducerStateEntry).
+ * Tracks a partition's idempotent producers so that a retried batch is appended only once. The rules follow Kafka's
+ * ProducerStateManager, ProducerAppendInfo and ProducerStateEntry. Performs no I/O.
  *
- * State is what the committed batches come to, in the order of the log, so it is the same on every replica.
- * The batches behind, appended but not committed, are kept beside it: a leader compares with these too, and
- * when they are truncated nothing has to be undone.
+ * The state is derived from the committed batches in log order, so it is identical on every replica. Uncommitted
+ * batches are tracked separately. The leader also validates new batches against them, and truncating them does not
+ * require rolling back any state.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -12,59 +12,66 @@ import type { LogIndex, Term } from '../raft/types.js';
 import type { BatchHeader } from '../records/batch-header.js';
 import type { Offset } from '../records/offset.js';
 
-/** Batches of one producer that are recognised when they come again: as many as may be in flight in Kafka. */
+/**
+ * Number of recent batches retained per producer for duplicate detection. Matches Kafka's limit on in-flight
+ * requests.
+ */
 export const PRODUCER_WINDOW_BATCHES = 5;
 
 /**
- * Producers that one partition remembers. One more, and that whose last append is the longest ago is
- * forgotten: by the order of the log and not by a clock, so that all replicas forget the same one.
+ * Maximum number of producers tracked per partition. Beyond this limit, the least recently active producer is
+ * evicted. Eviction follows log order instead of a clock, so all replicas evict the same producer.
  */
 const PRODUCERS_MAX = 4_096;
 
-/** Sequences are numbers of records from 0; behind the last comes 0 again. */
+/** Size of the sequence number space. Sequence numbers count records from 0 and wrap around to 0. */
 const SEQUENCES = 2 ** 31;
 
-/** Of two sequences the second is the later one when it is at most this far behind the first. */
+/** Maximum forward distance, with wraparound, at which one sequence number is considered later than another. */
 const LATER_SEQUENCES_MAX = SEQUENCES / 2;
 
-/** A batch of a producer, and where it is. */
+/** The sequence range and log position of a batch from an idempotent producer. */
 export interface ProducerBatch {
   readonly firstSequence: number;
-  /** Inclusive. */
+  /** Sequence number of the batch's last record. */
   readonly lastSequence: number;
   readonly baseOffset: Offset;
-  /** Of the leader that appended it. */
+  /** Term of the leader that appended the batch. */
   readonly term: Term;
 }
 
-/** One producer, as far as its batches are known: the newest of one epoch, at least one, oldest first. */
+/**
+ * A producer's current epoch and its most recent batches in that epoch, oldest first. There is at least one batch.
+ */
 export interface ProducerWindow {
   readonly epoch: number;
   readonly batches: readonly ProducerBatch[];
 }
 
-/** A batch in the log that is not committed here. */
+/** A batch that is in the log but not yet committed on this replica. */
 interface PendingBatch {
   readonly producerId: number;
   readonly index: LogIndex;
   readonly window: ProducerWindow;
 }
 
-/** What a leader should do with a batch. */
+/** The result of validating a batch's producer epoch and sequence number. */
 export type SequenceVerdict =
   | { readonly kind: 'next' }
-  /** It is in the log already; `index` is that of its entry while it is not committed. */
+  /** The batch is already in the log. `index` is its log index if it is still uncommitted. */
   | { readonly kind: 'duplicate'; readonly batch: ProducerBatch; readonly index: LogIndex | undefined }
   | { readonly kind: 'outOfOrder'; readonly expected: number }
   | { readonly kind: 'fenced'; readonly epoch: number };
 
-/** The part of a header that matters here. The producer id is from 0, epoch and sequence too. */
+/** The batch header fields used for idempotence. The producer ID, epoch and base sequence are non-negative. */
 export type ProducerHeader = Pick<
   BatchHeader,
   'producerId' | 'producerEpoch' | 'baseSequence' | 'recordCount'
 >;
 
-/** Where the batches of a producer must begin: one that begins later would take the place of this one. */
+/**
+ * The sequence number at which an unknown producer must start. Accepting a later batch first would skip this one.
+ */
 interface Beginning {
   readonly epoch: number;
   readonly sequence: number;
@@ -74,15 +81,15 @@ const NEXT: SequenceVerdict = { kind: 'next' };
 
 export class ProducerState {
   readonly #max: number;
-  /** Committed, in the order of the last append, the oldest first. */
+  /** Committed state by producer ID, least recently active producer first. */
   #producers = new Map<number, ProducerWindow>();
-  /** In the order of the log. */
+  /** Uncommitted batches in log order. */
   #pending: PendingBatch[] = [];
-  /** The same by producer, each in the order of the log. */
+  /** Uncommitted batches by producer ID, each list in log order. */
   readonly #pendingOf = new Map<number, PendingBatch[]>();
   /**
-   * Of producers that are not known: the first batch that was refused here. Only the leader's, and no part of the
-   * state. At most as many as there may be producers, the oldest first.
+   * The first rejected batch of each unknown producer, oldest first. Only the leader uses this map, and it is not
+   * part of the replicated state. It has the same size limit as the producer map.
    */
   readonly #beginnings = new Map<number, Beginning>();
 
@@ -90,12 +97,15 @@ export class ProducerState {
     this.#max = max;
   }
 
-  /** What is committed, in the order of the last append; for a snapshot. */
+  /** Committed producer state in order of last append, for use in a snapshot. */
   get committed(): ReadonlyMap<number, ProducerWindow> {
     return this.#producers;
   }
 
-  /** Compares a batch that was not appended yet with all that is in the log, committed or not. */
+  /**
+   * Validates the epoch and sequence number of a new batch against all batches in the log, including uncommitted
+   * ones.
+   */
   check({ producerId, producerEpoch, baseSequence, recordCount }: ProducerHeader): SequenceVerdict {
     const pending = this.#pendingOf.get(producerId) ?? [];
     const known = this.#windowOf(producerId, pending);
@@ -115,8 +125,8 @@ export class ProducerState {
   }
 
   /**
-   * Takes in that a batch was refused, for whatever reason. While the producer is not known, those that it has sent
-   * behind that one must wait for it: they may be under way already.
+   * Records that a batch was rejected for any reason. If the producer is unknown, its later batches may already be
+   * in flight, and they must not be accepted before this batch is retried.
    */
   refused({ producerId, producerEpoch: epoch, baseSequence: sequence }: ProducerHeader): void {
     if (this.#producers.has(producerId) || this.#pendingOf.has(producerId)) return;
@@ -128,8 +138,8 @@ export class ProducerState {
   }
 
   /**
-   * Kafka: a producer that is not known, or forgotten, begins with any sequence, but not behind the lowest that it has
-   * tried (VerificationStateEntry).
+   * Validates the first batch of an unknown or evicted producer. As in Kafka's VerificationStateEntry, the producer
+   * can start at any sequence number that is not later than the lowest one it has already attempted.
    */
   #checkBeginning(producerId: number, epoch: number, sequence: number): SequenceVerdict {
     const beginning = this.#beginnings.get(producerId);
@@ -139,7 +149,9 @@ export class ProducerState {
     return isLater ? { kind: 'outOfOrder', expected: beginning.sequence } : NEXT;
   }
 
-  /** Takes in a batch of the log. What a leader appended is not judged again. */
+  /**
+   * Tracks a batch that was appended to the log. The leader has already validated it, so it is not validated again.
+   */
   appended(index: LogIndex, term: Term, baseOffset: Offset, header: ProducerHeader): void {
     const { producerId, producerEpoch, baseSequence, recordCount } = header;
     if (this.#beginnings.size > 0) this.#beginnings.delete(producerId);
@@ -159,7 +171,7 @@ export class ProducerState {
     }
   }
 
-  /** Takes in that all batches up to `index` are committed. */
+  /** Moves all pending batches up to the commit index `index` into the committed state. */
   committedTo(index: LogIndex): void {
     let count = 0;
     for (const pending of this.#pending) {
@@ -171,7 +183,10 @@ export class ProducerState {
     if (count > 0) this.#pending = this.#pending.slice(count);
   }
 
-  /** Begins anew with what a snapshot has; undefined to keep what is committed. */
+  /**
+   * Discards all pending batches and restores the committed state from a snapshot. If `producers` is undefined, the
+   * committed state is unchanged.
+   */
   restored(producers: ReadonlyMap<number, ProducerWindow> | undefined): void {
     if (producers !== undefined) this.#producers = new Map(producers);
     this.#pending = [];
@@ -186,10 +201,10 @@ export class ProducerState {
     if (this.#producers.size > this.#max) forgetFirst(this.#producers);
   }
 
-  /** Takes the first (0) or last (-1) pending batch of a producer off, which must be this one. */
+  /** Removes a producer's first (0) or last (-1) pending batch, which must be `pending`. */
   #forgetPending(pending: PendingBatch, at: 0 | -1): void {
     const own = this.#pendingOf.get(pending.producerId) ?? [];
-    invariant(own.at(at) === pending, 'batches of a producer are in the order of the log', {
+    invariant(own.at(at) === pending, 'the pending batches of a producer must be in log order', {
       producerId: pending.producerId,
       index: pending.index,
     });
@@ -198,7 +213,7 @@ export class ProducerState {
     if (own.length === 0) this.#pendingOf.delete(pending.producerId);
   }
 
-  /** What is known of a producer with all of the log: no more than the last batches can matter. */
+  /** Returns a producer's most recent batches, including uncommitted ones. */
   #windowOf(producerId: number, pending: readonly PendingBatch[]): ProducerWindow | undefined {
     let known = this.#producers.get(producerId);
     for (const { window } of pending.slice(-PRODUCER_WINDOW_BATCHES)) known = followed(known, window);
@@ -213,13 +228,13 @@ function forgetFirst(entries: Map<number, unknown>): void {
   }
 }
 
-/** A producer's window with one more batch. Another epoch begins a new one. */
+/** Returns a producer's window extended by one batch. A different epoch starts a new window. */
 function followed(known: ProducerWindow | undefined, next: ProducerWindow): ProducerWindow {
   if (known?.epoch !== next.epoch) return next;
   return { epoch: known.epoch, batches: [...known.batches, ...next.batches].slice(-PRODUCER_WINDOW_BATCHES) };
 }
 
-/** The sequence `records` behind another, which may be -1. */
+/** Adds `records` to a sequence number, with wraparound. `sequence` may be -1. */
 function sequenceAfter(sequence: number, records: number): number {
   return (sequence + records) % SEQUENCES;
 }

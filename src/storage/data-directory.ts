@@ -1,9 +1,9 @@
 /**
- * The data folder of a broker: whose it is, and that it is used by one process only.
+ * Opens a broker's data directory, verifies its identity, and locks it so that only one process uses it.
  *
  * ```
- * broker.json    whose folder this is: broker, cluster and incarnation
- * lock.sock      held while a broker runs
+ * broker.json    identity of the directory: broker ID, cluster name and incarnation
+ * lock.sock      lock held while a broker is running
  * journal/       see journal.ts
  * ```
  */
@@ -24,64 +24,71 @@ export interface DataDirectoryOptions {
   readonly directory: string;
   readonly brokerId: BrokerId;
   readonly clusterName: string;
-  /** For a fresh folder: the voters that the cluster's metadata begins with; none to join a cluster. */
+  /**
+   * Initial voters of the metadata group, used only for a new directory. Empty if the broker joins an existing
+   * cluster.
+   */
   readonly bootstrapVoters: readonly BrokerId[];
-  /** `crypto.randomUUID`, or a seeded one: called once, for a fresh folder. */
+  /**
+   * UUID generator, such as `crypto.randomUUID` or a seeded one. Called once when a new directory is initialized.
+   */
   readonly newUuid: () => string;
-  /** Highest feature level that this broker knows; that of this release where it is left out. */
+  /** Highest feature level that this broker supports. Defaults to the feature level of this release. */
   readonly featureLevel?: number | undefined;
-  /** `lockDirectory`, or that of a simulated machine. */
+  /** Acquires the directory lock. This is `lockDirectory`, or the simulator's equivalent. */
   readonly lock: (directory: string) => Promise<DirectoryLock>;
-  /** For `startOver`: the journal may be gone. */
+  /** Whether a missing journal is accepted. Set this to open the directory for `reinitialize`. */
   readonly mayLackJournal?: boolean;
 }
 
 export interface DataDirectory {
-  /** UUID of this disk's contents: a broker with a new one has forgotten its votes (B12). */
+  /**
+   * UUID that identifies the directory's contents. A broker with a new incarnation has lost its Raft votes (B12).
+   */
   readonly incarnation: string;
   /**
-   * The voters that this broker's group 0 was made with. Those of the first start, whatever a later one says:
-   * other voters could elect a second leader beside the first (I12).
+   * Initial voters of this broker's metadata group (group 0). They are fixed at the first start and ignore later
+   * configuration, because a different voter set could elect a second leader (I12).
    */
   readonly bootstrapVoters: readonly BrokerId[];
-  /** For `Journal.open`. */
+  /** Directory to pass to `Journal.open`. */
   readonly journalDirectory: string;
   /**
-   * Durably notes that the folder may hold forms of a feature level, so that releases that do not know it refuse the
-   * folder by name. Does nothing when that was noted before.
+   * Durably records that the directory may contain formats of feature level `level`, so that older releases reject
+   * it with a clear error. Does nothing if that level is already recorded.
    */
   raiseFormat(level: number): Promise<void>;
   /**
-   * Makes it the folder of a disk that has nothing yet, whose broker joins its cluster. All that it holds goes: the
-   * cluster must have let go of it. The folder is to be released and opened again afterwards.
+   * Deletes all data and reinitializes the directory with a new incarnation, for a broker that rejoins its cluster.
+   * The cluster must already have removed the old replicas. Release and reopen the directory afterwards.
    */
   startOver(incarnation: string): Promise<void>;
-  /** Gives the folder free for another process. Close the journal first. */
+  /** Releases the directory lock. Close the journal first. */
   release(): Promise<void>;
 }
 
-/** What broker.json says. */
+/** The contents of broker.json. */
 interface Identity {
-  /** Highest feature level of which the folder may hold forms. */
+  /** Highest feature level whose formats the directory may contain. */
   readonly formatVersion: number;
   readonly brokerId: string;
   readonly clusterName: string;
-  /** The bootstrap voters. */
+  /** Initial voters of the metadata group. */
   readonly brokers: readonly string[];
   readonly incarnation: string;
-  /** There while what another incarnation has left is being removed. */
+  /** Present while the data of a previous incarnation is being deleted. */
   readonly emptying?: true;
 }
 
 /**
- * Opens the folder, or makes a fresh one of a missing or empty folder. One that was used is left as it is:
- * `Journal.open` changes it, once it has looked at all that it needs.
+ * Opens the data directory, and initializes it if it is missing or empty. An existing directory is not modified.
+ * `Journal.open` modifies it only after validating its contents.
  *
- * @throws DATA_DIRECTORY_UNUSABLE, naming path and errno, when it cannot be made or written; and when broker.json is
- * of a version that this release does not know.
- * @throws DATA_DIRECTORY_IN_USE when a running broker holds it.
- * @throws DATA_DIRECTORY_MISMATCH when it is another broker's or another cluster's.
- * @throws STORAGE_CORRUPT when it has been used, but who it belongs to, or its journal, is missing or damaged.
+ * @throws DATA_DIRECTORY_UNUSABLE, with the path and errno, if the directory cannot be created or written. Also
+ * thrown if broker.json has an unsupported version.
+ * @throws DATA_DIRECTORY_IN_USE if a running broker holds the lock.
+ * @throws DATA_DIRECTORY_MISMATCH if the directory belongs to another broker or cluster.
+ * @throws STORAGE_CORRUPT if the directory has been used but broker.json or the journal is missing or corrupt.
  */
 export async function openDataDirectory(options: DataDirectoryOptions): Promise<DataDirectory> {
   const { fileSystem, directory } = options;
@@ -114,8 +121,8 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
 }
 
 /**
- * Makes a fresh folder: the journal first, broker.json last. So a crash in between leaves a journal
- * without frames, which has nothing to forget; and a folder with broker.json always has a journal.
+ * Initializes a new data directory. The journal is created before broker.json, so a directory with broker.json
+ * always has a journal. A crash between the two steps leaves an empty journal, which is safe to overwrite.
  */
 async function begin(
   options: DataDirectoryOptions,
@@ -124,7 +131,7 @@ async function begin(
 ): Promise<Identity> {
   const { fileSystem, directory, brokerId, clusterName, bootstrapVoters } = options;
   if (await journalHoldsFrames(fileSystem, journalDirectory)) {
-    throw storageCorrupt(path, 0, 'it is missing, but there is a journal: this folder is not fresh');
+    throw storageCorrupt(path, 0, 'the file is missing, but the data directory contains a journal');
   }
   await probeWritable(fileSystem, directory);
   await usable(directory, () => fileSystem.makeDirectory(journalDirectory));
@@ -147,7 +154,10 @@ async function beginJournal(fileSystem: FileSystem, directory: string, incarnati
   await attempt('close', file.path, () => file.storage.close());
 }
 
-/** Whenever it is cut short, the next start goes on with it. */
+/**
+ * Deletes the journal and all segments, and creates an empty journal. If interrupted, it resumes at the next
+ * startup.
+ */
 async function emptyFolder(
   { fileSystem, directory }: DataDirectoryOptions,
   path: string,
@@ -160,7 +170,7 @@ async function emptyFolder(
     await removeFiles(fileSystem, `${segments}/${group}`);
     await attempt('rmdir', segments, () => fileSystem.removeDirectory(`${segments}/${group}`));
   }
-  // That makes the removals in the folder durable too.
+  // Creating the journal file fsyncs the journal directory, which also makes the deletions in it durable.
   await beginJournal(fileSystem, journal, identity.incarnation);
   await usable(directory, () => writeIdentity(fileSystem, path, identity));
 }
@@ -186,7 +196,7 @@ async function resume(
   if (found.brokerId !== brokerId || found.clusterName !== clusterName) {
     throw new BellwetherError(
       'DATA_DIRECTORY_MISMATCH',
-      `the data folder ${directory} belongs to broker ${found.brokerId} of cluster ${found.clusterName}, ` +
+      `the data directory ${directory} belongs to broker ${found.brokerId} of cluster ${found.clusterName}, ` +
         `not to broker ${brokerId} of cluster ${clusterName}`,
       {
         metadata: {
@@ -206,7 +216,7 @@ async function resume(
   }
   const isJournalGone = (await listJournalFiles(fileSystem, journalDirectory)).length === 0;
   if (isJournalGone && options.mayLackJournal !== true) {
-    throw endMissing(journalDirectory, 0, 'the journal of this broker is gone');
+    throw endMissing(journalDirectory, 0, 'all journal files are missing');
   }
   return found;
 }
@@ -216,17 +226,18 @@ function parseIdentity(path: string, bytes: Uint8Array, featureLevel = FEATURE_L
   try {
     value = JSON.parse(new TextDecoder().decode(bytes));
   } catch {
-    throw storageCorrupt(path, 0, 'it is not JSON');
+    throw storageCorrupt(path, 0, 'the file is not valid JSON');
   }
   const fields = typeof value === 'object' && value !== null ? value : {};
   const { formatVersion, brokerId, clusterName, brokers, incarnation, emptying } = fields as Record<
     string,
     unknown
   >;
-  if (typeof formatVersion !== 'number') throw storageCorrupt(path, 0, 'it has no format version');
+  if (typeof formatVersion !== 'number')
+    throw storageCorrupt(path, 0, 'the formatVersion field is missing or invalid');
   if (formatVersion > featureLevel) {
     throw ofAnotherRelease(path, {
-      what: 'a data folder',
+      what: 'a data directory',
       found: `version ${String(formatVersion)}`,
       known: `version ${String(featureLevel)}`,
     });
@@ -240,7 +251,7 @@ function parseIdentity(path: string, bytes: Uint8Array, featureLevel = FEATURE_L
     typeof incarnation !== 'string' ||
     !UUID.test(incarnation)
   ) {
-    throw storageCorrupt(path, 0, 'a field is missing or not of its form');
+    throw storageCorrupt(path, 0, 'a required field is missing or invalid');
   }
   const identity = { formatVersion, brokerId, clusterName, brokers, incarnation };
   return emptying === true ? { ...identity, emptying } : identity;

@@ -203,7 +203,7 @@ describe('a partition that compacts its log', () => {
     expect([log.compactable(), log.indexOfOffset(asOffset(7))]).toEqual([1, 2]);
     expect(() => {
       log.compactedTo(asLogIndex(2));
-    }).toThrow('only deleted records are compacted');
+    }).toThrow('only deleted records may be discarded');
   });
 
   it('drops a deletion that was truncated before it was committed', () => {
@@ -294,7 +294,7 @@ describe('a partition restored from a snapshot', () => {
     }).toThrow(InvariantError);
     expect(() => {
       restoredFrom(snapshot).appended(noop(2));
-    }).toThrow('entries follow the snapshot');
+    }).toThrow('an appended entry must follow the snapshot');
   });
 
   it('takes a high watermark that goes back, or a state before its index, for a broken invariant', () => {
@@ -303,8 +303,8 @@ describe('a partition restored from a snapshot', () => {
     log.committedTo(asLogIndex(1));
     expect(() => {
       log.restored(snapshot);
-    }).toThrow('the high watermark never goes back');
-    expect(() => restoredFrom(snapshotAt(asLogIndex(10), data))).toThrow('stands for applied entries');
-    expect(() => restoredFrom(snapshot).snapshot(asLogIndex(9))).toThrow('of what has been applied');
+    }).toThrow('the high watermark must not decrease');
+    expect(() => restoredFrom(snapshotAt(asLogIndex(10), data))).toThrow('must cover only applied entries');
+    expect(() => restoredFrom(snapshot).snapshot(asLogIndex(9))).toThrow('at the last applied index');
   });
 });

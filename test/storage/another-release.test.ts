@@ -90,11 +90,11 @@ describe.each<[string, (frame: PlacedFrame) => boolean, Change, string, string]>
   ['vote', typeIs(HARD_STATE), kind(2), 'a journal frame of type 2: kind 2', '0, 1'],
   ['end of a group', typeIs(DROP_GROUP), kind(1), 'a journal frame of type 3: kind 1', '0'],
   ['layout of a snapshot', typeIs(SNAPSHOT), kind(2), 'a journal frame of type 4: kind 2', '1'],
-  ['kind of an entry', typeIs(ENTRY), kind(6), 'an entry: kind 6', 'kinds 0, 1, 2, 3, 4, 5'],
+  ['kind of an entry', typeIs(ENTRY), kind(6), 'a log entry: kind 6', 'kinds 0, 1, 2, 3, 4, 5'],
   ['record batch', entryOf(RECORD_BATCH), byte(16, 3), 'a record batch: magic 3', 'magic 2'],
-  ['committed offset', entryOf(COMMIT_OFFSETS), byte(0, 5), 'a committed offset: version 5', 'version 4'],
-  ['deletion', entryOf(DELETE_RECORDS), byte(0, 2), 'a deletion of records: version 2', 'version 1'],
-  ['membership', entryOf(MEMBERSHIP), text('1;', '2;'), 'a membership: version 2', 'version 1'],
+  ['committed offset', entryOf(COMMIT_OFFSETS), byte(0, 5), 'an offset commit: version 5', 'version 4'],
+  ['deletion', entryOf(DELETE_RECORDS), byte(0, 2), 'a delete-records command: version 2', 'version 1'],
+  ['membership', entryOf(MEMBERSHIP), text('1;', '2;'), 'a membership entry: version 2', 'version 1'],
   ['command', entryOf(CLUSTER_COMMAND), text('n":1', 'n":2'), 'a cluster command: version 2', 'version 1'],
   [
     'kind of a command',
@@ -111,7 +111,13 @@ describe.each<[string, (frame: PlacedFrame) => boolean, Change, string, string]>
     'the metadata in a cluster snapshot: version 3',
     'version 1',
   ],
-  ['membership of a snapshot', snapshotOf(1), text('1;n1', '2;n1'), 'a membership: version 2', 'version 1'],
+  [
+    'membership of a snapshot',
+    snapshotOf(1),
+    text('1;n1', '2;n1'),
+    'a membership entry: version 2',
+    'version 1',
+  ],
   [
     'partition snapshot',
     snapshotOf(1),
@@ -178,7 +184,13 @@ it.each([0, 1])('another version of a journal file is refused: the last but %i',
 it.each<[string, number, (record: Buffer) => Buffer, string, string]>([
   ['checkpoint', 0, (head) => replaced(head, 'n":1', 'n":2'), 'a checkpoint: version 2', 'version 1'],
   ['segment', 0, (head) => replaced(head, '{', '{"segmentVersion":3,'), 'a segment: version 3', 'version 2'],
-  ['membership', 4, (group) => replaced(group, '"1;n1', '"2;n1'), 'a membership: version 2', 'version 1'],
+  [
+    'membership',
+    4,
+    (group) => replaced(group, '"1;n1', '"2;n1'),
+    'a membership entry: version 2',
+    'version 1',
+  ],
   [
     'snapshot',
     5,
@@ -203,7 +215,7 @@ it('another version of the folder is refused', async () => {
   const disk = copyOf(journal);
   const path = 'data/broker.json';
   disk.overwrite(path, replaced(Buffer.from(disk.bytes(path)), 'n": 1', 'n": 3'));
-  await expectRefused(disk, path, 'a data folder: version 3', 'version 2');
+  await expectRefused(disk, path, 'a data directory: version 3', 'version 2');
 });
 
 it('a version, type or kind that is damaged stays damage, wherever it stands (B3)', async () => {

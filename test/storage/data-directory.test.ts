@@ -101,7 +101,7 @@ describe('a data folder', () => {
     const disk = new FaultyDisk();
     await folder(disk);
     disk.delete(filePath(1));
-    expect((await rejection(folder(disk))).message).toContain('the journal of this broker is gone');
+    expect((await rejection(folder(disk))).message).toContain('all journal files are missing');
   });
 
   it('with a damaged broker.json is refused', async () => {
@@ -126,7 +126,7 @@ describe('a data folder', () => {
     const error = await rejection(folder(disk));
     expect(error).toMatchObject({
       reason: 'DATA_DIRECTORY_UNUSABLE',
-      metadata: { file: 'data/broker.json', found: 'a data folder: version 3', known: 'version 2' },
+      metadata: { file: 'data/broker.json', found: 'a data directory: version 3', known: 'version 2' },
     });
   });
 
@@ -253,7 +253,7 @@ describe('a real data folder', () => {
       const error = await rejection(realFolder(directory));
       expect(error).toMatchObject({
         reason: 'DATA_DIRECTORY_UNUSABLE',
-        message: `the data folder ${directory} cannot be used: ${errno}`,
+        message: `the data directory ${directory} cannot be used: ${errno}`,
       });
     }
   });

@@ -39,17 +39,17 @@ describe('recovery of snapshots', () => {
   const other = encodeSnapshotPayload(snapshotOf(1, 1, '', 'n3'));
   const { SNAPSHOT, HARD_STATE, ENTRY } = FRAME_TYPE;
   it.each([
-    ['a term above', [{ type: SNAPSHOT, index: 9, term: 3, payload }], 'has a term above'],
-    ['no index', [{ type: SNAPSHOT, index: 0, term: 1, payload }], 'stands for an entry'],
+    ['a term above', [{ type: SNAPSHOT, index: 9, term: 3, payload }], 'has a term higher than'],
+    ['no index', [{ type: SNAPSHOT, index: 0, term: 1, payload }], 'both must be positive'],
     ['no membership', [{ type: SNAPSHOT, index: 4, term: 2, payload: Buffer.alloc(2) }], 'is malformed'],
-    ['a wrong membership', [{ type: SNAPSHOT, index: 4, term: 2, payload: other }], 'another membership'],
+    ['a wrong membership', [{ type: SNAPSHOT, index: 4, term: 2, payload: other }], 'a different membership'],
     [
       'a step back',
       [
         { type: SNAPSHOT, index: 4, term: 2, payload },
         { type: SNAPSHOT, index: 3, term: 1, payload },
       ],
-      'goes back',
+      'the snapshot index decreases',
     ],
     [
       'a committed entry replaced',
@@ -57,7 +57,7 @@ describe('recovery of snapshots', () => {
         { type: HARD_STATE, index: 5, term: 2, payload: Buffer.alloc(0) },
         { type: SNAPSHOT, index: 5, term: 1, payload },
       ],
-      'replaces a committed entry',
+      'overwrites a committed entry',
     ],
     [
       'a commit index before it',
@@ -65,7 +65,7 @@ describe('recovery of snapshots', () => {
         { type: SNAPSHOT, index: 4, term: 2, payload },
         { type: HARD_STATE, index: 3, term: 2, payload: Buffer.alloc(0) },
       ],
-      'before the snapshot',
+      'below the snapshot index',
     ],
     [
       'a gap behind it',
@@ -73,9 +73,13 @@ describe('recovery of snapshots', () => {
         { type: SNAPSHOT, index: 9, term: 2, payload },
         { type: ENTRY, index: 11, term: 2, payload },
       ],
-      'entry 11 follows entry 9',
+      'entry 11 cannot follow entry 9',
     ],
-    ['a bad membership entry', [{ type: ENTRY, index: 6, term: 2, payload, kind: 4 }], 'is no membership'],
+    [
+      'a bad membership entry',
+      [{ type: ENTRY, index: 6, term: 2, payload, kind: 4 }],
+      'is not a valid membership',
+    ],
   ])('refuses what cannot have been written: %s', async (_name, frames, reason) => {
     const { disk } = await fiveEntries();
     const bytes = Buffer.from(disk.bytes(filePath(1)));

@@ -31,8 +31,8 @@ describe('a snapshot at an entry of the log', () => {
       expect(logText(each)).toEqual(['5/2/1:e5']);
       expect(membershipsText(each)).toEqual([]);
       expect([each.termAt(asLogIndex(4)), each.termAt(asLogIndex(5))]).toEqual([2, 2]);
-      expect(() => each.termAt(asLogIndex(3))).toThrow('outside the log');
-      expect(() => each.entries(asLogIndex(4), asLogIndex(5), 1)).toThrow('reading inside the log');
+      expect(() => each.termAt(asLogIndex(3))).toThrow('a term lookup must be within the log');
+      expect(() => each.entries(asLogIndex(4), asLogIndex(5), 1)).toThrow('a read must be within the log');
     }
     expect(again.hardState.commit).toBe(4);
   });
@@ -175,25 +175,29 @@ describe('what a group must keep', () => {
   it('a snapshot never goes back, and never changes what is committed', async () => {
     const { writer } = await fiveEntries();
     writer.install(snapshotOf(4, 2, '', 'n1', 'n2'));
-    expect(() => writer.install(snapshotOf(3, 1, '', 'n1'))).toThrow('goes back from 4 to 3');
-    expect(() => writer.install(snapshotOf(4, 1, '', 'n1', 'n2'))).toThrow('changes its term');
-    expect(() => writer.install(snapshotOf(5, 2, '', 'n1'))).toThrow('another membership');
-    expect(() => writer.install(snapshotOf(0, 0))).toThrow('stands for an entry');
+    expect(() => writer.install(snapshotOf(3, 1, '', 'n1'))).toThrow('decreases from 4 to 3');
+    expect(() => writer.install(snapshotOf(4, 1, '', 'n1', 'n2'))).toThrow('has a different term');
+    expect(() => writer.install(snapshotOf(5, 2, '', 'n1'))).toThrow('a different membership');
+    expect(() => writer.install(snapshotOf(0, 0))).toThrow('both must be positive');
   });
 
   it('a snapshot of a later term than the group, or in the place of a committed entry, is a defect', async () => {
     const late = await fiveEntries();
-    expect(() => late.writer.install(snapshotOf(9, 3))).toThrow('a term is submitted before its snapshot');
+    expect(() => late.writer.install(snapshotOf(9, 3))).toThrow(
+      'a term must be submitted before its snapshot',
+    );
     const conflicting = await fiveEntries();
     conflicting.writer.state(2, undefined, 5);
-    expect(() => conflicting.writer.install(snapshotOf(5, 1))).toThrow('a committed entry is never replaced');
+    expect(() => conflicting.writer.install(snapshotOf(5, 1))).toThrow(
+      'a committed entry must not be overwritten',
+    );
   });
 
   it('after a snapshot entries follow at the next index, and no commit index before it is written', async () => {
     const { disk, writer } = await fiveEntries();
     writer.install(snapshotOf(9, 2, '', 'n1'));
-    expect(() => writer.append(entry(11, 2))).toThrow('a log has no gaps');
-    expect(() => writer.append(entry(9, 2))).toThrow('truncating inside the log');
+    expect(() => writer.append(entry(11, 2))).toThrow('log entries must be contiguous');
+    expect(() => writer.append(entry(9, 2))).toThrow('truncation must be within the log');
     writer.state(3, 'n1', 2);
     await settle();
     expect((await recovered(disk)).hardState).toMatchObject({ term: 3, commit: 9 });
@@ -203,9 +207,9 @@ describe('what a group must keep', () => {
     const { journal, writer } = await fiveEntries();
     const snapshot = snapshotOf(5, 2, '', 'n1', 'n2');
     const write = { kind: 'snapshot', group: GROUP, snapshot } as const;
-    expect(() => journal.submit([write])).toThrow('as it was installed');
+    expect(() => journal.submit([write])).toThrow('in the order it was installed');
     writer.log.append([entry(6, 2)]);
     writer.log.install(snapshot);
-    expect(() => journal.submit([write])).toThrow('as it was installed');
+    expect(() => journal.submit([write])).toThrow('in the order it was installed');
   });
 });

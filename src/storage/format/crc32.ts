@@ -1,12 +1,12 @@
 import { crc32 as zlibCrc32 } from 'node:zlib';
 import { nativeCrc } from '../../base/native-crc.js';
 
-/** Fewer bytes take zlib less time than the call of the package takes. */
+/** Minimum input size for the native CRC package. For smaller inputs, its call overhead makes zlib faster. */
 const NATIVE_BYTES_MIN = 1_024;
 
 const native = nativeCrc();
 
-/** CRC-32 (that of zlib) of `bytes`, behind what gave `before`. */
+/** Computes the zlib CRC-32 of `bytes`, continuing from the checksum `before`. */
 export function crc32(bytes: Uint8Array | string, before = 0): number {
   if (native === undefined || typeof bytes === 'string' || bytes.length < NATIVE_BYTES_MIN)
     return zlibCrc32(bytes, before);
@@ -20,7 +20,10 @@ const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
   return crc;
 });
 
-/** The same for the few bytes of a header or a sample, where a view and a call of zlib take longer than the sum. */
+/**
+ * Computes the zlib CRC-32 of a short byte range, such as a frame header or an index entry. For so few bytes, a
+ * table lookup in JavaScript is faster than creating a view and calling zlib.
+ */
 export function shortCrc32(bytes: Uint8Array, start: number, end: number, before: number): number {
   let crc = ~before;
   for (let at = start; at < end; at++) crc = (crc >>> 8) ^ (TABLE[(crc ^ (bytes[at] ?? 0)) & 0xff] ?? 0);

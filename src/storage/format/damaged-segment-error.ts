@@ -3,12 +3,12 @@ import type { FramePlace, Segment } from './segment.js';
 import { storageCorrupt } from '../fs/storage-errors.js';
 
 /**
- * A stretch of a segment that is damaged, or that the disk cannot read. Other replicas have what stood there, so the
- * broker goes on: see segment-repair.ts.
+ * Thrown when part of a segment is corrupt or unreadable. The error is not fatal to the broker, because the data
+ * can be repaired from other replicas (see segment-repair.ts).
  */
 export class DamagedSegmentError extends BellwetherError {
   readonly segment: Segment;
-  /** Undefined for damage to its samples. */
+  /** Location of the corrupt frame, or undefined if the corruption is in the segment's index. */
   readonly place: FramePlace | undefined;
 
   constructor(path: string, what: string, segment: Segment, place?: FramePlace) {

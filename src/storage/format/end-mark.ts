@@ -1,23 +1,25 @@
 /**
- * How far the journal went at least, in a file of its own: so a start notices when the newest journal file is gone, or
- * was cut short. The journal itself cannot tell, as one that ends earlier looks like an earlier one.
+ * The end mark is a separate file that stores a lower bound on the journal's end position. Recovery uses it to
+ * detect that the newest journal file is missing or truncated. Without it, a truncated journal would look like a
+ * valid older one.
  *
- * Two blocks take turns, so that a crash in the middle of one leaves the other. All numbers are little-endian.
+ * Writes alternate between two blocks, so a crash during one write leaves the other block intact. All numbers are
+ * little-endian.
  *
- * | byte | size | field                                                               |
- * | ---- | ---- | ------------------------------------------------------------------- |
- * | 0    | 8    | magic, "BWJOUEND"                                                   |
- * | 8    | 4    | format version, 1                                                   |
- * | 12   | 6    | number of the mark, from 1; the greater one counts                  |
- * | 18   | 6    | sequence of the newest journal file                                 |
- * | 24   | 6    | bytes that this file has, with the zeros written ahead              |
- * | 30   | 6    | byte behind its last frame                                          |
- * | 36   | 4    | CRC-32 of bytes 0..36, seeded with that of the folder's incarnation |
+ * | byte | size | field                                                        |
+ * | ---- | ---- | ------------------------------------------------------------ |
+ * | 0    | 8    | magic, "BWJOUEND"                                            |
+ * | 8    | 4    | format version, 1                                            |
+ * | 12   | 6    | mark number, from 1; the block with the higher number is used |
+ * | 18   | 6    | sequence number of the newest journal file                   |
+ * | 24   | 6    | size of that file, including preallocated space              |
+ * | 30   | 6    | position after the last frame of that file                   |
+ * | 36   | 4    | CRC-32 of bytes 0..36, seeded with the incarnation's CRC-32  |
  *
- * Magic, format version and CRC stand there in every version.
+ * The magic, format version and CRC have the same positions in every format version.
  *
- * Invariant: a mark says only what is durable. So it may be late and is never ahead, and it stays true of what the
- * first release appends, which does not know it.
+ * Invariant: the end mark describes only durable data, so it can lag the journal but is never ahead of it. It also
+ * remains valid when the first release, which ignores the file, appends to the journal.
  */
 import { crc32 } from './crc32.js';
 
@@ -29,26 +31,26 @@ import { unknownVersion } from '../../raft/unknown-form.js';
 const MAGIC = Buffer.from('BWJOUEND', 'latin1');
 const FORMAT_VERSION = 1;
 const COVERED_BYTES = 36;
-/** No two blocks share a sector. */
+/** Size of each end mark block, chosen so that the two blocks never share a disk sector. */
 const BLOCK_BYTES = 4096;
 const BLOCKS = 2;
 
 export interface EndMark {
-  /** Of the newest journal file. */
+  /** Sequence number of the newest journal file. */
   readonly sequence: number;
   readonly sizeBytes: number;
-  /** Byte behind the last frame. */
+  /** File position after the last frame. */
   readonly end: number;
 }
 
-/** One of all marks that were written to a folder. */
+/** An end mark with its number, which increases each time the mark is written. */
 export interface NumberedMark extends EndMark {
   readonly number: number;
 }
 
 export interface MarkPlace {
   readonly fileSystem: FileSystem;
-  /** The journal's. */
+  /** The journal directory. */
   readonly directory: string;
   readonly incarnation: string;
 }
@@ -57,7 +59,12 @@ export function endMarkPath(directory: string): string {
   return `${directory}/end`;
 }
 
-/** The mark that counts; undefined where there is none yet, as in a folder of the first release. @throws As `decodeEndMark`. */
+/**
+ * Reads the current end mark. Returns undefined if the file does not exist, as in a data directory created by the
+ * first release.
+ *
+ * @throws The errors of `decodeEndMark`.
+ */
 export async function readEndMark(place: MarkPlace): Promise<NumberedMark | undefined> {
   const path = endMarkPath(place.directory);
   const found = await attempt('read', path, () => place.fileSystem.readFile(path));
@@ -65,10 +72,10 @@ export async function readEndMark(place: MarkPlace): Promise<NumberedMark | unde
 }
 
 /**
- * The newer of the marks in a file.
+ * Decodes both blocks of the end mark file and returns the newer valid mark.
  *
- * @throws STORAGE_CORRUPT when both blocks are bad: no crash explains that.
- * @throws DATA_DIRECTORY_UNUSABLE when it is of a version that this release does not know.
+ * @throws STORAGE_CORRUPT if both blocks are invalid, which a crash cannot cause.
+ * @throws DATA_DIRECTORY_UNUSABLE if the format version is unsupported.
  */
 export function decodeEndMark(path: string, file: Uint8Array, incarnation: string): NumberedMark {
   const bytes = Buffer.from(file.buffer, file.byteOffset, file.byteLength);
@@ -77,32 +84,37 @@ export function decodeEndMark(path: string, file: Uint8Array, incarnation: strin
     decode(path, bytes.subarray(nth * BLOCK_BYTES, (nth + 1) * BLOCK_BYTES), seed),
   ).filter((mark) => mark !== undefined);
   const [first, second = first] = marks;
-  if (first === undefined || second === undefined) throw storageCorrupt(path, 0, 'it has no good block');
+  if (first === undefined || second === undefined)
+    throw storageCorrupt(path, 0, 'both blocks of the end mark are invalid');
   return second.number > first.number ? second : first;
 }
 
 /**
- * Compares what a start has found with what was there.
+ * Verifies that the recovered journal extends at least to the position stored in the end mark.
  *
- * @param found Undefined when there is no journal file.
- * @throws STORAGE_CORRUPT when there was more.
+ * @param found End of the recovered journal, or undefined if there is no journal file.
+ * @throws STORAGE_CORRUPT if the journal ends before the end mark.
  */
 export function checkReach(directory: string, mark: EndMark, found: EndMark | undefined): void {
   const path = journalPath(directory, mark.sequence);
   if (found === undefined || found.sequence < mark.sequence) {
-    throw endMissing(path, 0, 'the file is missing, which was the newest');
+    throw endMissing(path, 0, 'the newest journal file is missing');
   }
-  // Later ones were begun by a release that knows no mark, or just before a crash.
+  // A newer file is valid. It was created just before a crash, or by a release that does not write the end mark.
   if (found.sequence > mark.sequence) return;
   if (found.sizeBytes < mark.sizeBytes) {
-    throw endMissing(path, found.sizeBytes, `the file was cut short, it had ${mark.sizeBytes} bytes`);
+    throw endMissing(
+      path,
+      found.sizeBytes,
+      `the file is truncated, expected at least ${mark.sizeBytes} bytes`,
+    );
   }
   if (found.end < mark.end) {
-    throw endMissing(path, found.end, `what was synced there is missing, up to byte ${mark.end}`);
+    throw endMissing(path, found.end, `fsynced data is missing up to byte ${mark.end}`);
   }
 }
 
-/** The block of a mark, and where in the file it belongs. */
+/** Encodes an end mark and returns the block with the file position to write it at. */
 export function encodeEndMark(
   mark: NumberedMark,
   incarnation: string,
@@ -118,11 +130,11 @@ export function encodeEndMark(
   return { block, at: (mark.number % BLOCKS) * BLOCK_BYTES };
 }
 
-/** Undefined for a block that is damaged, torn, or was never written. */
+/** Decodes one end mark block. Returns undefined if the block is corrupt, partially written or unused. */
 function decode(path: string, block: Buffer, seed: number): NumberedMark | undefined {
   if (block.length < COVERED_BYTES + 4 || !block.subarray(0, MAGIC.length).equals(MAGIC)) return undefined;
   if (block.readUInt32LE(COVERED_BYTES) !== crc32(block.subarray(0, COVERED_BYTES), seed)) return undefined;
-  const unknown = unknownVersion('the mark of the end', block.readUInt32LE(8), FORMAT_VERSION);
+  const unknown = unknownVersion('the journal end mark', block.readUInt32LE(8), FORMAT_VERSION);
   if (unknown !== undefined) throw ofAnotherRelease(path, unknown);
   return {
     number: block.readUIntLE(12, 6),

@@ -1,6 +1,6 @@
 /**
- * Lays frames out for one write: a list of buffers in which the headers and paddings are slices of one
- * arena and the payloads stand as they are, uncopied.
+ * Encodes the frames of one journal write as a list of buffers for writev. Headers and padding are slices of a
+ * single arena buffer, and payloads are referenced without copying.
  */
 import { crc32 } from './crc32.js';
 
@@ -17,14 +17,14 @@ import { invariant } from '../../base/invariant.js';
 import { SNAPSHOT_LAYOUT } from './snapshot-frame.js';
 import type { Entry, GroupId, HardState, LogIndex, Term } from '../../raft/types.js';
 
-/** Positions in a file are 32-bit numbers. */
+/** Maximum position in a journal file. Positions are stored as 32-bit integers. */
 const POSITION_MAX = 2 ** 32 - 1;
-/** Room in the arena for a frame: its header, and less than 8 bytes of padding. */
+/** Arena bytes reserved per frame, for the header and up to 7 bytes of padding. */
 const ARENA_BYTES_PER_FRAME = FRAME_HEADER_BYTES + 8;
 
 const NO_PAYLOAD = new Uint8Array(0);
 
-/** Bytes that a hard state takes in the journal. */
+/** Returns the size in bytes of the journal frame for a Raft hard state. */
 export function hardStateFrameBytes(state: HardState): number {
   return frameBytes(Buffer.byteLength(state.votedFor ?? ''));
 }
@@ -33,25 +33,25 @@ function votePayload(state: HardState): Uint8Array {
   return state.votedFor === undefined ? NO_PAYLOAD : Buffer.from(state.votedFor);
 }
 
-/** Where a batch goes. */
+/** The location of a write batch in the journal. */
 export interface BatchPlace {
-  /** Seed of the file. */
+  /** CRC seed of the journal file. */
   readonly seed: number;
-  /** Number of the batch. */
+  /** Write batch number. */
   readonly batch: number;
-  /** Byte in the file at which the batch begins; a multiple of 8. */
+  /** File position at which the write batch starts. Always a multiple of 8. */
   readonly start: number;
-  /** Most frames that will be added. */
+  /** Maximum number of frames that will be added. */
   readonly frameCount: number;
 }
 
-/** The frames of one batch. */
+/** Builder for the frames of one write batch. */
 export class FrameBatch {
   readonly #seed: number;
   readonly #arena: Buffer;
   readonly #buffers: Uint8Array[] = [];
   readonly #header = emptyFrameHeader();
-  /** The arena's bytes in [#sliceStart, #cursor) are not in #buffers yet. */
+  /** Start of the arena range [#sliceStart, #cursor), which has not been added to `#buffers` yet. */
   #sliceStart = 0;
   #cursor = 0;
   #end: number;
@@ -64,12 +64,12 @@ export class FrameBatch {
     this.#end = place.start;
   }
 
-  /** Byte in the file behind the last frame. */
+  /** File position after the last frame. */
   get end(): number {
     return this.#end;
   }
 
-  /** @returns Byte in the file at which the frame begins. */
+  /** Adds an ENTRY frame and returns its file position. */
   addEntry(group: GroupId, entry: Entry): number {
     this.#header.type = FRAME_TYPE.ENTRY;
     this.#header.kind = entry.kind;
@@ -86,7 +86,7 @@ export class FrameBatch {
     this.#add(group, votePayload(state));
   }
 
-  /** @param payload As `encodeSnapshotPayload` makes it. */
+  /** Adds a SNAPSHOT frame. `payload` must come from `encodeSnapshotPayload`. */
   addSnapshot(group: GroupId, index: LogIndex, term: Term, payload: Uint8Array): void {
     this.#header.type = FRAME_TYPE.SNAPSHOT;
     this.#header.kind = SNAPSHOT_LAYOUT;
@@ -103,7 +103,7 @@ export class FrameBatch {
     this.#add(group, NO_PAYLOAD);
   }
 
-  /** The buffers to write, in order. Call it once, at the end. */
+  /** Returns the buffers to write, in order. Call this once, after adding all frames. */
   finish(): Uint8Array[] {
     this.#flushArena();
     return this.#buffers;
@@ -114,7 +114,7 @@ export class FrameBatch {
     const header = this.#header;
     invariant(
       group <= FRAME_NUMBER_MAX && header.index <= FRAME_NUMBER_MAX,
-      'numbers of a frame fit 48 bits',
+      'the group ID and log index of a frame must fit in 48 bits',
     );
     header.group = group;
     header.payloadBytes = payload.length;
@@ -129,7 +129,7 @@ export class FrameBatch {
       this.#cursor += padding;
     }
     this.#end += frameBytes(payload.length);
-    invariant(this.#end <= POSITION_MAX, 'positions in a journal file fit 32 bits', { end: this.#end });
+    invariant(this.#end <= POSITION_MAX, 'a journal file position must fit in 32 bits', { end: this.#end });
     return position;
   }
 

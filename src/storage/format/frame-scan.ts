@@ -1,4 +1,6 @@
-/** Walks over the frames of one file, and tells a torn tail from damage to synced bytes. */
+/**
+ * Scans the frames of a journal file and distinguishes a torn write at the tail from corruption of fsynced data.
+ */
 import {
   checkedPayload,
   decodeFrameHeader,
@@ -13,26 +15,27 @@ import {
 import { FILE_HEADER_BYTES, type JournalFile } from './journal-file.js';
 import { ofAnotherRelease, storageCorrupt } from '../fs/storage-errors.js';
 
-/** Where the unbroken run of good frames from the start of a file ends. */
+/** The end of the contiguous run of valid frames at the start of a journal file. */
 export interface FrameScan {
-  /** Byte behind the last good frame. */
+  /** File position after the last valid frame. */
   readonly end: number;
-  /** Number of the last batch, in this file or before it. */
+  /** Number of the last write batch, which is in an earlier file if this file has no frames. */
   readonly lastBatch: number;
-  /** Byte at which the last batch of this file begins; undefined when the file has no frame. */
+  /** File position of the last write batch, or undefined if the file has no frames. */
   readonly lastBatchStart: number | undefined;
 }
 
-/** Gets each frame in order. Both arguments are only lent. */
+/** Callback that receives each frame in order. It must not retain `header` or `payload` after it returns. */
 export type FrameVisitor = (header: Readonly<FrameHeader>, payload: Buffer, position: number) => void;
 
 /**
- * Visits the frames of a file, up to the first that is not there or not good.
+ * Visits the frames of a journal file and stops at the first missing or invalid frame.
  *
- * @param bytes The whole file.
- * @param firstBatch Number of the first batch in this file.
- * @throws STORAGE_CORRUPT at a good frame that does not follow the one before.
- * @throws DATA_DIRECTORY_UNUSABLE at one that this release does not know, whatever its payload: it is never cut.
+ * @param bytes The contents of the whole file.
+ * @param firstBatch Number of the first write batch in the file.
+ * @throws STORAGE_CORRUPT if a valid frame is out of order.
+ * @throws DATA_DIRECTORY_UNUSABLE if a frame has an unsupported type or kind. Such a frame is never truncated, even
+ * if its payload is invalid.
  */
 export function scanFrames(
   file: JournalFile,
@@ -60,20 +63,24 @@ export function scanFrames(
   return { end: at, lastBatch, lastBatchStart };
 }
 
-/** What of a file's present life stands behind its last good frame. */
+/** The result of searching for frame headers after the last valid frame of a journal file. */
 export interface Remnants {
-  /** Byte of a header that proves that the bad frame had been synced; undefined when the tail is torn and may be cut. */
+  /**
+   * Position of a header from a later write batch, which proves that the invalid frame had been fsynced. Undefined
+   * if the tail is a torn write that can be discarded.
+   */
   readonly laterBatchAt: number | undefined;
-  /** Byte behind the last header, whole or cut short; `badAt` when there is none. */
+  /** Position after the last complete or partial header, or `badAt` if there is none. */
   readonly end: number;
 }
 
 /**
- * Looks for headers at and behind the bad frame at byte `badAt`. Those of an earlier life of the file do not pass.
+ * Searches for frame headers at and after the invalid frame at position `badAt`. Stale headers in a recycled file
+ * fail the CRC check and are ignored.
  *
- * A batch is written only once everything before it is durable. So a header whose batch began behind `badAt` proves
- * that the bad bytes are damage; headers of a batch that began at or before it are the rest of the batch that the
- * crash tore, of which a disk may keep any part.
+ * A write batch is written only after all earlier data is durable. A header whose batch starts after `badAt`
+ * therefore proves that the invalid bytes are corruption. Headers whose batch starts at or before `badAt` belong to
+ * a write torn by a crash, and the disk may have persisted any part of such a write.
  */
 export function findRemnants(file: JournalFile, bytes: Buffer, badAt: number): Remnants {
   const header = emptyFrameHeader();
@@ -83,13 +90,14 @@ export function findRemnants(file: JournalFile, bytes: Buffer, badAt: number): R
     if (header.batchStart > badAt) return { laterBatchAt: at, end };
     end = at + FRAME_HEADER_BYTES;
   }
-  // A header that the end of the file cuts short would pass once zeros follow it, where that is all it lacks.
+  // Include a partial header at the end of the file. If its missing bytes are zeros, extending the file would make
+  // it valid.
   const cutFrom = Math.max(end, bytes.length - FRAME_HEADER_BYTES);
   const cutEnd = endOfData(bytes, cutFrom);
   return { laterBatchAt: undefined, end: cutEnd > cutFrom ? cutEnd : end };
 }
 
-/** Byte behind the last one at or after `from` that is not zero; `from` when all are. */
+/** Returns the position after the last non-zero byte at or after `from`, or `from` if all those bytes are zero. */
 export function endOfData(bytes: Buffer, from: number): number {
   for (let at = bytes.length; at > from; at--) if (bytes[at - 1] !== 0) return at;
   return from;

@@ -1,24 +1,24 @@
 /**
- * One file of the journal: its name, its header block and how it is created.
+ * Defines the name and header of a journal file, and creates journal files.
  *
- * The header block takes the first 4096 bytes, so that no frame shares a disk sector with it:
+ * The header block occupies the first 4096 bytes, so that no frame shares a disk sector with it:
  *
- * | byte | size | field                                                              |
- * | ---- | ---- | ------------------------------------------------------------------ |
- * | 0    | 8    | magic "BWJOURNL"                                                   |
- * | 8    | 4    | format version, 1                                                  |
- * | 12   | 6    | sequence: number of the file, from 1, never reused                 |
- * | 18   | 6    | first batch: number of the first batch in this file                |
- * | 24   | 4    | previous end: byte at which the frames of the file before end, or 0 |
- * | 28   | 36   | incarnation: UUID of the data folder, in ASCII                     |
- * | 64   | 4    | CRC-32 of bytes 0..64                                              |
+ * | byte | size | field                                                                 |
+ * | ---- | ---- | --------------------------------------------------------------------- |
+ * | 0    | 8    | magic "BWJOURNL"                                                      |
+ * | 8    | 4    | format version, 1                                                     |
+ * | 12   | 6    | sequence number of the file, from 1, never reused                     |
+ * | 18   | 6    | first batch: number of the first write batch in this file             |
+ * | 24   | 4    | previous end: position after the last frame of the previous file, or 0 |
+ * | 28   | 36   | incarnation: UUID of the data directory, in ASCII                     |
+ * | 64   | 4    | CRC-32 of bytes 0..64                                                 |
  *
- * Magic, format version and CRC stand there in every version.
+ * The magic, format version and CRC have the same positions in every format version.
  *
- * "First batch" and "previous end" prove that nothing is missing at the end of the file before. Behind the frames may
- * stand anything: zeros written ahead, or what an earlier life of the file has left.
+ * Recovery uses "first batch" and "previous end" to verify that the previous file is complete. The bytes after the
+ * last frame are undefined. They are preallocated zeros, or stale data in a recycled file.
  *
- * A file gets its name once its header is durable, and has a good one from then on.
+ * A file is renamed to its final name only after its header is durable, so every journal file has a valid header.
  */
 import { crc32 } from './crc32.js';
 import { frameSeed } from './frame-seeds.js';
@@ -28,7 +28,7 @@ import { attempt, listNames } from '../fs/storage-errors.js';
 import { invariant } from '../../base/invariant.js';
 import { type UnknownForm, unknownVersion } from '../../raft/unknown-form.js';
 
-/** Frames begin here. */
+/** Size of the header block, which is also the position of the first frame. */
 export const FILE_HEADER_BYTES = 4096;
 
 const MAGIC = Buffer.from('BWJOURNL', 'latin1');
@@ -38,7 +38,7 @@ const FIELDS_BYTES = 64;
 const FILE_NAME = /^(\d{16})\.log$/;
 const DRAFT_SUFFIX = '.new';
 
-/** The fields above that differ from file to file. */
+/** The variable fields of a journal file header. */
 export interface FileHeader {
   readonly sequence: number;
   readonly firstBatch: number;
@@ -46,38 +46,38 @@ export interface FileHeader {
   readonly incarnation: string;
 }
 
-/** An open file of the journal. */
+/** An open journal file. */
 export interface JournalFile {
   readonly sequence: number;
   readonly path: string;
   readonly storage: StorageFile;
-  /** Seed of the header CRC of every frame in it. */
+  /** CRC seed for the frame headers in this file. */
   readonly seed: number;
-  /** Set once the next file is begun: nothing is written to this one any more. */
+  /** Final end of the file. Set when the journal rolls to the next file, after which this file is read-only. */
   seal: Seal | undefined;
-  /** Asynchronous reads under way. */
+  /** Number of asynchronous reads in progress. */
   readers: number;
-  /** Nobody begins to read it any more. */
+  /** Whether the file accepts no new reads and is closed when the reads in progress complete. */
   isRetired: boolean;
-  /** It has other names too, as a segment: its bytes are needed when the journal needs them no more. */
+  /** Whether the file is also hard-linked as a segment, in which case it must not be recycled. */
   isSegment: boolean;
 }
 
-/** Where the frames of a file end. */
+/** The final end position of a journal file that is no longer written to. */
 export interface Seal {
-  /** Byte behind the last frame. */
+  /** File position after the last frame. */
   readonly end: number;
-  /** Number of the first batch in the next file. */
+  /** Number of the first write batch in the next file. */
   readonly nextBatch: number;
 }
 
-/** Closes the file once nobody reads it. Nobody may begin to. */
+/** Closes a journal file as soon as it has no reads in progress. Callers must not start new reads afterwards. */
 export async function retireJournalFile(file: JournalFile): Promise<void> {
   file.isRetired = true;
   if (file.readers === 0) await attempt('close', file.path, () => file.storage.close());
 }
 
-/** Reads as `readFully`, and keeps the file open meanwhile. */
+/** Reads from a journal file with `readFully`, and keeps the file open until the read completes. */
 export async function readJournalFile(
   file: JournalFile,
   into: Uint8Array,
@@ -96,7 +96,9 @@ export function journalPath(directory: string, sequence: number): string {
   return `${directory}/${String(sequence).padStart(16, '0')}.log`;
 }
 
-/** Sequence numbers of the journal files in the folder, ascending. Other names are left alone. */
+/**
+ * Returns the sequence numbers of the journal files in a directory, in ascending order. Other files are ignored.
+ */
 export async function listJournalFiles(fileSystem: FileSystem, directory: string): Promise<number[]> {
   const names = await listNames(fileSystem, directory);
   const sequences: number[] = [];
@@ -107,7 +109,7 @@ export async function listJournalFiles(fileSystem: FileSystem, directory: string
   return sequences.sort((a, b) => a - b);
 }
 
-/** Paths of files whose creation was cut short. */
+/** Returns the paths of temporary files left by an interrupted journal file creation. */
 export async function listDrafts(fileSystem: FileSystem, directory: string): Promise<string[]> {
   const names = await listNames(fileSystem, directory);
   return names.filter((name) => name.endsWith(DRAFT_SUFFIX)).map((name) => `${directory}/${name}`);
@@ -127,7 +129,7 @@ export async function openJournalFile(
 
 function encodeFileHeader(header: FileHeader): Buffer {
   const block = Buffer.alloc(FILE_HEADER_BYTES);
-  invariant(header.incarnation.length === INCARNATION_BYTES, 'an incarnation is a UUID');
+  invariant(header.incarnation.length === INCARNATION_BYTES, 'an incarnation must be a UUID');
   MAGIC.copy(block);
   block.writeUInt32LE(FORMAT_VERSION, 8);
   block.writeUIntLE(header.sequence, 12, 6);
@@ -138,14 +140,17 @@ function encodeFileHeader(header: FileHeader): Buffer {
   return block;
 }
 
-/** What of a file this release does not know; undefined when its header is damaged as well. */
+/**
+ * Returns the format version of a journal file if it is unsupported. Returns undefined if it is supported or the
+ * header is corrupt.
+ */
 export function unknownFile(bytes: Buffer): UnknownForm | undefined {
   return isFileHeader(bytes)
     ? unknownVersion('a journal file', bytes.readUInt32LE(8), FORMAT_VERSION)
     : undefined;
 }
 
-/** The header at the start of `bytes`; undefined when it is incomplete or damaged, or of another version. */
+/** Decodes a journal file header. Returns undefined if it is incomplete, corrupt or of an unsupported version. */
 export function decodeFileHeader(bytes: Buffer): FileHeader | undefined {
   if (!isFileHeader(bytes) || bytes.readUInt32LE(8) !== FORMAT_VERSION) return undefined;
   return {
@@ -156,17 +161,18 @@ export function decodeFileHeader(bytes: Buffer): FileHeader | undefined {
   };
 }
 
-/** Of any version. */
+/** Returns whether `bytes` starts with a journal file header of any version whose magic and CRC are valid. */
 function isFileHeader(bytes: Buffer): boolean {
   if (bytes.length < FILE_HEADER_BYTES || !bytes.subarray(0, MAGIC.length).equals(MAGIC)) return false;
   return bytes.readUInt32LE(FIELDS_BYTES) === crc32(bytes.subarray(0, FIELDS_BYTES));
 }
 
 /**
- * Creates the file durably: after a crash it is there with its header, or not there.
+ * Creates a journal file atomically and durably. After a crash, the file either has a valid header or does not
+ * exist.
  *
- * @param preallocatedBytes Size of a new file.
- * @param spare A file to be written over instead, whose bytes nobody needs. It is renamed.
+ * @param preallocatedBytes Initial size of a newly created file.
+ * @param spare Path of an obsolete journal file to recycle. Its header is overwritten and it is renamed.
  */
 export async function createJournalFile(
   fileSystem: FileSystem,
@@ -194,7 +200,7 @@ export async function createJournalFile(
 
 const ZERO_BLOCK = Buffer.alloc(64 * 1024);
 
-/** Buffers that hold `sizeBytes` zeros together; none when it is not positive. */
+/** Returns buffers that contain `sizeBytes` zero bytes in total, or no buffers if `sizeBytes` is not positive. */
 export function zeros(sizeBytes: number): Buffer[] {
   const buffers: Buffer[] = [];
   for (let rest = sizeBytes; rest > 0; rest -= ZERO_BLOCK.length) {

@@ -1,27 +1,27 @@
 /**
- * The frame: what the journal is made of. A header of 40 bytes, the payload, and zeros up to a multiple
- * of 8. All numbers are little-endian.
+ * Defines the frame, the unit of storage in the journal. A frame consists of a 40-byte header, the payload, and
+ * zero padding to a multiple of 8 bytes. All numbers are little-endian.
  *
  * | byte | size | field                                                                       |
  * | ---- | ---- | --------------------------------------------------------------------------- |
- * | 0    | 4    | CRC-32 of bytes 4..40, seeded with the file's seed (see journal-file.ts)    |
- * | 4    | 4    | payload bytes, without the padding                                          |
+ * | 0    | 4    | CRC-32 of bytes 4..40, seeded with the file's seed (see frame-seeds.ts)     |
+ * | 4    | 4    | payload size, excluding padding                                             |
  * | 8    | 4    | CRC-32 of the payload                                                       |
  * | 12   | 4    | term                                                                        |
- * | 16   | 4    | byte position in this file at which the frame's batch begins                |
- * | 20   | 6    | batch: number of the write that carried the frame, from 1, across all files |
+ * | 16   | 4    | batch start: file position of the write batch that contains the frame       |
+ * | 20   | 6    | batch: number of that write batch, from 1, counted across all files         |
  * | 26   | 1    | type: 1 ENTRY, 2 HARD_STATE, 3 DROP_GROUP, 4 SNAPSHOT                       |
- * | 27   | 1    | ENTRY: kind of the entry. HARD_STATE: 1 when there is a vote, else 0.       |
- * |      |      | SNAPSHOT: layout of the payload, 1                                          |
- * | 28   | 6    | group                                                                       |
- * | 34   | 6    | ENTRY: log index. HARD_STATE: commit index. SNAPSHOT: its last log index    |
+ * | 27   | 1    | kind. ENTRY: entry kind. HARD_STATE: 1 if there is a vote, otherwise 0.     |
+ * |      |      | SNAPSHOT: payload layout version, 1                                         |
+ * | 28   | 6    | Raft group ID                                                               |
+ * | 34   | 6    | ENTRY: log index. HARD_STATE: commit index. SNAPSHOT: last included index   |
  *
- * The payload of an ENTRY is the entry's; of a HARD_STATE, the name of the broker voted for in UTF-8; of a
- * SNAPSHOT, see snapshot-frame.ts.
+ * An ENTRY frame contains the Raft entry's payload. A HARD_STATE frame contains the ID of the broker voted for, in
+ * UTF-8. See snapshot-frame.ts for the payload of a SNAPSHOT frame.
  *
- * The seed differs in every life of a file, and a CRC is a bijection of its seed, so that a frame that
- * was left over from an earlier life never passes. The header has a CRC of its own because the payload
- * is written by clients: nobody can make a header that passes without knowing the seed.
+ * The seed changes each time a file is recycled, and a CRC is a bijection of its seed, so a stale frame never
+ * passes validation. The header has its own CRC because clients control the payload. They cannot embed a valid
+ * header in a payload without knowing the seed.
  */
 import { crc32, shortCrc32 } from './crc32.js';
 
@@ -30,24 +30,26 @@ import { FILE_HEADER_BYTES } from './journal-file.js';
 import { SNAPSHOT_LAYOUT } from './snapshot-frame.js';
 
 export const FRAME_HEADER_BYTES = 40;
-/** Frames begin at multiples of this. */
+/** Alignment of frame positions in a file. */
 export const FRAME_ALIGNMENT_BYTES = 8;
 
-/** 0 is none: where there are zeros, there is no frame. */
+/** Frame type codes. Code 0 is unused, so zero-filled space is never parsed as a frame. */
 export const FRAME_TYPE = { ENTRY: 1, HARD_STATE: 2, DROP_GROUP: 3, SNAPSHOT: 4 } as const;
 const TYPES = Object.values(FRAME_TYPE).join(', ');
 
-/** What may stand in `kind`; that of an ENTRY belongs to its contents. */
+/**
+ * Valid values of `kind` for each frame type. The kind of an ENTRY frame is validated together with its payload.
+ */
 const KINDS: Readonly<Record<number, readonly number[]>> = {
   [FRAME_TYPE.HARD_STATE]: [0, 1],
   [FRAME_TYPE.DROP_GROUP]: [0],
   [FRAME_TYPE.SNAPSHOT]: [SNAPSHOT_LAYOUT],
 };
 
-/** Greatest batch number, group and index that fit (48 bits). */
+/** Maximum write batch number, Raft group ID and log index in a frame header (48 bits). */
 export const FRAME_NUMBER_MAX = 2 ** 48 - 1;
 
-/** The fields above. Filled in place, so that a scan allocates nothing. */
+/** A decoded frame header. It is mutable so that a scan can reuse one object without allocating. */
 export interface FrameHeader {
   payloadBytes: number;
   payloadCrc: number;
@@ -74,17 +76,17 @@ export function emptyFrameHeader(): FrameHeader {
   };
 }
 
-/** Bytes of zeros behind a payload. */
+/** Returns the number of zero padding bytes after a payload. */
 export function paddingBytes(payloadBytes: number): number {
   return -payloadBytes & (FRAME_ALIGNMENT_BYTES - 1);
 }
 
-/** Bytes of a whole frame: header, payload and padding. */
+/** Returns the total size of a frame, including header, payload and padding. */
 export function frameBytes(payloadBytes: number): number {
   return FRAME_HEADER_BYTES + payloadBytes + paddingBytes(payloadBytes);
 }
 
-/** Writes the header at byte `at` of `target`. */
+/** Encodes a frame header at position `at` of `target`. */
 export function encodeFrameHeader(target: Buffer, at: number, header: FrameHeader, seed: number): void {
   target.writeUInt32LE(header.payloadBytes, at + 4);
   target.writeUInt32LE(header.payloadCrc, at + 8);
@@ -99,10 +101,10 @@ export function encodeFrameHeader(target: Buffer, at: number, header: FrameHeade
 }
 
 /**
- * Reads the header at byte `at` of `source` into `header`.
+ * Decodes the frame header at position `at` of `source` into `header`.
  *
- * @returns False when no header that was written with `seed` stands there; `header` is then undefined. True for one
- * of a type or kind that this release does not know: see `unknownFrame`.
+ * @returns Whether a header with a valid CRC for `seed` is at that position. If not, the contents of `header` are
+ * unspecified. The type and kind are not validated; use `unknownFrame` for that.
  */
 export function decodeFrameHeader(source: Buffer, at: number, header: FrameHeader, seed: number): boolean {
   if (at + FRAME_HEADER_BYTES > source.length) return false;
@@ -122,7 +124,10 @@ export function decodeFrameHeader(source: Buffer, at: number, header: FrameHeade
   return true;
 }
 
-/** What of a frame this release does not know. The header has its layout in every version of the file's format. */
+/**
+ * Returns the frame's type or kind if this release does not support it, otherwise undefined. The header layout is
+ * the same in every version of the file format.
+ */
 export function unknownFrame({ type, kind }: Readonly<FrameHeader>): UnknownForm | undefined {
   if (type === FRAME_TYPE.ENTRY) return undefined;
   const kinds = KINDS[type];
@@ -131,14 +136,19 @@ export function unknownFrame({ type, kind }: Readonly<FrameHeader>): UnknownForm
   return { what: `a journal frame of type ${type}`, found: `kind ${kind}`, known: kinds.join(', ') };
 }
 
-/** False when no header can stand at byte `at` of a whole file, at less cost than decoding it: for searches in any bytes. */
+/**
+ * Returns false if a frame header cannot start at position `at` of a whole journal file. This check is cheaper than
+ * decoding and speeds up searches through arbitrary bytes.
+ */
 export function mayBeginFrame(file: Buffer, at: number): boolean {
   if (file[at + 26] === 0) return false;
   const batchStart = file.readUInt32LE(at + 16);
   return batchStart >= FILE_HEADER_BYTES && batchStart <= at && batchStart % FRAME_ALIGNMENT_BYTES === 0;
 }
 
-/** The payload behind the header at byte `at`, as a view; undefined when it is cut short or damaged. */
+/**
+ * Returns a view of the payload of the frame at position `at`, or undefined if it is truncated or fails its CRC.
+ */
 export function checkedPayload(source: Buffer, at: number, header: FrameHeader): Buffer | undefined {
   const start = at + FRAME_HEADER_BYTES;
   if (start + header.payloadBytes > source.length) return undefined;

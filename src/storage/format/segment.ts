@@ -1,48 +1,51 @@
 /**
- * A segment: a stretch of one group's log in a file of its own, and a sparse index beside it.
+ * Defines the segment format. A segment stores a range of one Raft group's log in a .log file with a sparse .index
+ * file.
  *
  * ```
- * segments/GROUP/FIRST-NUMBER.log      frames of entries, as in the journal (journal-frame.ts)
- * segments/GROUP/FIRST-NUMBER.index    samples, 26 bytes each, ascending
+ * segments/GROUP/FIRST-NUMBER.log      entry frames in the journal's format (journal-frame.ts)
+ * segments/GROUP/FIRST-NUMBER.index    index entries of 26 bytes each, in ascending order
  * ```
  *
- * FIRST is the log index of the first entry, with 20 digits; NUMBER counts the segments of the folder and is
- * never used again while a checkpoint may count on it. In the frames "batch" and "batch start" are 0.
+ * FIRST is the log index of the first entry, padded to 20 digits. NUMBER is a counter across the data directory,
+ * and is never reused while a checkpoint may refer to it. The "batch" and "batch start" fields of the frames are 0.
  *
- * | byte | size | field of a sample, little-endian                                      |
- * | ---- | ---- | --------------------------------------------------------------------- |
- * | 0    | 6    | log index of the entry                                                |
- * | 6    | 4    | byte in the .log at which its frame begins                            |
- * | 10   | 6    | offset of its first record; where records go on, if it has none       |
- * | 16   | 6    | no record before it in the segment has a later timestamp, in ms; or 0 |
- * | 22   | 4    | CRC-32 of bytes 0..22, seeded as the frames                           |
+ * | byte | size | index entry field, little-endian                                           |
+ * | ---- | ---- | -------------------------------------------------------------------------- |
+ * | 0    | 6    | log index of the Raft entry                                                |
+ * | 6    | 4    | position of its frame in the .log file                                     |
+ * | 10   | 6    | offset of its first record, or the next offset if it has no records        |
+ * | 16   | 6    | upper bound on the timestamps of earlier records in the segment (ms), or 0 |
+ * | 22   | 4    | CRC-32 of bytes 0..22, with the group's segment seed                       |
  *
- * A full file of the journal of which a group has a good part is a segment of it as it is: FIRST-NUMBER.log is another name
- * of that file. Frames of others stand between those of the group, so there is a sample of each entry that does not follow
- * the one before. Behind a wide gap an entry has two samples: the first has the byte at which the gap begins. The frames have the
- * seed of the file.
+ * If a group owns a large part of a full journal file, FIRST-NUMBER.log is a hard link to that file, and the frames
+ * keep the journal file's seed. Frames of other groups are interleaved, so every Raft entry that does not directly
+ * follow its predecessor is indexed. An entry after a wide gap has two index entries, and the first holds the
+ * position at which the gap starts.
  *
- * Only the checkpoint (checkpoint.ts) says how much of a file counts: what is behind that is the rest of an
- * attempt that was cut short, and gets overwritten.
+ * The checkpoint (checkpoint.ts) defines the valid length of each file. Any later bytes come from an interrupted
+ * write and are overwritten.
  */
 import { shortCrc32 } from './crc32.js';
 
 import { frameSeed } from './frame-seeds.js';
 import { asLogIndex, type GroupId, type LogIndex } from '../../raft/types.js';
 
-/** A sample stands for at least this much of the .log. */
+/** Minimum number of .log bytes between regular index entries, like Kafka's `index.interval.bytes`. */
 export const SAMPLE_SPACING_BYTES = 4096;
-/** Frames of others that take this much are a wide gap: another read costs less than to read them along. */
+/**
+ * Minimum size of a run of other groups' frames for which a separate read is cheaper than reading through the run.
+ */
 export const WIDE_GAP_BYTES_MIN = 131_072;
 export const SAMPLE_BYTES = 26;
 const SAMPLE_COVERED_BYTES = 22;
-/** Later times, and larger offsets, are stored as this one. */
+/** Largest timestamp or offset that an index entry can store. Larger values are clamped to it. */
 export const SAMPLE_NUMBER_MAX = 2 ** 48 - 1;
 
-/** The file of the journal that a segment is. */
+/** Identifies the journal file to which a segment is hard-linked. */
 export interface JournalPart {
   readonly sequence: number;
-  /** Of its frames. */
+  /** CRC seed of the journal file's frames. */
   readonly seed: number;
 }
 
@@ -50,40 +53,43 @@ export function journalPart(sequence: number, incarnation: string): JournalPart 
   return { sequence, seed: frameSeed(sequence, incarnation) };
 }
 
-/** How far the records of a segment were cleaned. Entries that it lacks are gone then. */
+/** The log compaction progress of a segment. A compacted segment can have gaps where entries were removed. */
 export interface Cleaned {
-  /** None of them has the key of a later record up to this entry; 0 when nobody has looked. */
+  /**
+   * Log index up to which keys were deduplicated. No record in the segment has the same key as a later record up to
+   * this index. 0 if the log cleaner has not processed the segment.
+   */
   readonly upTo: LogIndex;
-  /** Since when that is so of all of them, in milliseconds since the Unix epoch. */
+  /** Time since which all records in the segment have been compacted, in milliseconds since the Unix epoch. */
   readonly sinceMs: number;
 }
 
-/** Changed by the one that writes it only; readers look at what is there. */
+/** The metadata of a segment. Only the segment's writer modifies it, and readers see the current values. */
 export interface Segment {
   readonly number: number;
   readonly first: LogIndex;
   /**
-   * Last entry that counts, written or about to be: readers know how far that is. Entries behind it may stand
-   * in the file, and mean nothing.
+   * Log index of the last valid entry, including entries that are buffered but not yet written. Readers track
+   * separately how far they can read. Any later entries in the file are ignored.
    */
   last: LogIndex;
-  /** Bytes of the .log and of the .index that are written. */
+  /** Number of bytes written to the .log file. `indexBytes` is the number written to the .index file. */
   bytes: number;
   indexBytes: number;
-  /** Undefined for a file that holds nothing else. */
+  /** The hard-linked journal file, or undefined if the segment has its own file. */
   readonly journal?: JournalPart | undefined;
-  /** No record in it has a later timestamp, in milliseconds; what was cut off may have had one. */
+  /** Upper bound on the record timestamps in the segment, in milliseconds. It can come from a truncated record. */
   maxTimestampMs: number;
-  /** Its files are gone, or about to go. */
+  /** Whether the segment's files are deleted or scheduled for deletion. */
   isRemoved: boolean;
-  /** Left out for one that has all of its entries. */
+  /** Log compaction progress, or undefined if the segment has all its entries. */
   readonly cleaned?: Cleaned | undefined;
 }
 
-/** Where the frame of an entry begins. */
+/** The location of a Raft entry's frame in a segment. */
 export interface FramePlace {
   readonly index: LogIndex;
-  /** Byte of the .log. */
+  /** Byte position in the .log file. */
   readonly position: number;
 }
 
@@ -116,7 +122,7 @@ export function encodeSample({ index, position, offset, maxTimestampMs }: Sample
   return bytes;
 }
 
-/** Reads the sample at byte `at`; undefined when it is damaged. */
+/** Decodes the index entry at position `at`. Returns undefined if it is corrupt. */
 export function decodeSample(bytes: Buffer, at: number, seed: number): Sample | undefined {
   if (at < 0 || at + SAMPLE_BYTES > bytes.length) return undefined;
   const crc = shortCrc32(bytes, at, at + SAMPLE_COVERED_BYTES, seed);
@@ -130,8 +136,9 @@ export function decodeSample(bytes: Buffer, at: number, seed: number): Sample | 
 }
 
 /**
- * Byte at which the next wide gap begins, from the `nth` sample on; `end` when none begins before that. Checks no sample: a
- * damaged one costs another read.
+ * Returns the position of the next wide gap of other groups' frames, searching from index entry `nth`. Returns
+ * `end` if no gap starts before `end`. CRCs are not checked, because a corrupt index entry only costs an extra
+ * read.
  */
 export function nextWideGap(samples: Buffer, nth: number, end: number): number {
   for (let at = nth * SAMPLE_BYTES; at + 2 * SAMPLE_BYTES <= samples.length; at += SAMPLE_BYTES) {
@@ -142,7 +149,7 @@ export function nextWideGap(samples: Buffer, nth: number, end: number): number {
   return end;
 }
 
-/** Up to which entry the segments of a log were cleaned, all of them; 0 for none. */
+/** Returns the log index up to which all segments of a log have been compacted, or 0 if none have. */
 export function cleanedIndex(segments: readonly Segment[]): LogIndex {
   let index = Infinity;
   for (const { first, cleaned } of segments) {

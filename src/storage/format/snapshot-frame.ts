@@ -1,14 +1,13 @@
 /**
- * The payload of a SNAPSHOT frame: what a snapshot holds besides its index and term, which stand in the
- * frame's header.
+ * Serializes the payload of a SNAPSHOT frame. The snapshot's index and term are stored in the frame header.
  *
- * | byte  | size | field                                                        |
- * | ----- | ---- | ------------------------------------------------------------ |
- * | 0     | 4    | bytes of the membership, little-endian                       |
- * | 4     | m    | membership, in ASCII as in an entry of that kind             |
- * | 4 + m |      | data of the state machine, to the end                        |
+ * | byte  | size | field                                           |
+ * | ----- | ---- | ----------------------------------------------- |
+ * | 0     | 4    | size m of the membership, little-endian         |
+ * | 4     | m    | membership in ASCII, as in a MEMBERSHIP entry   |
+ * | 4 + m |      | state machine data, to the end of the payload   |
  *
- * The header's `kind` is the number of this layout.
+ * The `kind` field of the frame header holds the version of this layout.
  */
 import { InvariantError } from '../../base/invariant.js';
 import type { Snapshot } from '../../raft/log.js';
@@ -17,7 +16,7 @@ import type { GroupId } from '../../raft/types.js';
 import type { UnknownForm } from '../../raft/unknown-form.js';
 import type { FormCheck } from './form-check.js';
 
-/** Another number is another layout. */
+/** Version of the snapshot payload layout. */
 export const SNAPSHOT_LAYOUT = 1;
 
 const MEMBERSHIP_START = 4;
@@ -31,7 +30,7 @@ export function encodeSnapshotPayload(snapshot: Snapshot): Buffer {
   return payload;
 }
 
-/** What of a snapshot this release does not know: of its membership, or of its data. */
+/** Returns the unsupported format in a snapshot's membership or data, or undefined if both are supported. */
 export function unknownSnapshotPayload(
   group: GroupId,
   payload: Buffer,
@@ -42,9 +41,9 @@ export function unknownSnapshotPayload(
 }
 
 /**
- * Reads what `encodeSnapshotPayload` wrote; the data is a copy.
+ * Deserializes a payload written by `encodeSnapshotPayload`, and copies the state machine data.
  *
- * @returns Undefined when it is anything else.
+ * @returns Undefined if the payload is malformed.
  */
 export function decodeSnapshotPayload(payload: Buffer): Pick<Snapshot, 'membership' | 'data'> | undefined {
   const parts = partsOf(payload);
@@ -57,7 +56,7 @@ export function decodeSnapshotPayload(payload: Buffer): Pick<Snapshot, 'membersh
   }
 }
 
-/** Undefined when the payload is too short for them. */
+/** Splits a snapshot payload into membership and data. Returns undefined if the payload is too short. */
 function partsOf(payload: Buffer): { readonly membership: Buffer; readonly data: Buffer } | undefined {
   if (payload.length < MEMBERSHIP_START) return undefined;
   const dataStart = MEMBERSHIP_START + payload.readUInt32LE(0);

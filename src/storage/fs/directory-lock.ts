@@ -1,8 +1,8 @@
 /**
- * The lock of a data folder: a unix domain socket in it that a broker listens on while it runs. The
- * kernel lets go of it however the process ends, so a lock is never left behind, only a dead socket.
+ * Locks a data directory with a Unix domain socket that the broker listens on while it runs. The kernel closes the
+ * socket when the process exits for any reason, so a crash leaves a stale socket file but never a held lock.
  *
- * Like every lock of this kind it holds among the processes of one machine.
+ * The lock only excludes processes on the same machine.
  */
 import { createHash } from 'node:crypto';
 import { promises as fs } from 'node:fs';
@@ -11,21 +11,24 @@ import { connect, createServer, type Server } from 'node:net';
 import { errnoOf } from './storage-errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 
-/** The address of a unix socket has 104 bytes on macOS and 108 on Linux, with a zero at its end. */
+/**
+ * Maximum socket path length. The system limit is 104 bytes on macOS and 108 on Linux, including the terminating
+ * NUL.
+ */
 const SOCKET_PATH_BYTES_MAX = 100;
-/** Rounds of bind and connect while sockets appear and vanish in between. */
+/** Maximum number of attempts to bind the socket while other processes create or remove it concurrently. */
 const ATTEMPTS_MAX = 5;
 
 export interface DirectoryLock {
-  /** Gives the folder free. */
+  /** Releases the lock. */
   release(): Promise<void>;
 }
 
 /**
- * Takes the lock of an existing folder.
+ * Acquires the lock on an existing directory.
  *
- * @throws DATA_DIRECTORY_IN_USE while another process, or this one, holds it.
- * @throws DATA_DIRECTORY_UNUSABLE when the socket cannot be made.
+ * @throws DATA_DIRECTORY_IN_USE if this process or another process holds the lock.
+ * @throws DATA_DIRECTORY_UNUSABLE if the socket cannot be created.
  */
 export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   let server: Server | undefined;
@@ -41,7 +44,7 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
     await place.leave();
     throw new BellwetherError(
       'DATA_DIRECTORY_IN_USE',
-      `the data folder ${directory} is in use by another broker`,
+      `the data directory ${directory} is in use by another broker`,
       { metadata: { directory } },
     );
   }
@@ -49,7 +52,10 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   return { release: () => closed(server).then(leave) };
 }
 
-/** A folder of another user is that, also while a broker of that user runs on it. */
+/**
+ * Creates the error for a directory that cannot be locked. If another user owns the directory, the error reports
+ * the owner, whether or not that user's broker is running.
+ */
 async function unlockable(directory: string, cause: unknown): Promise<BellwetherError> {
   const errno = errnoOf(cause);
   const owner = await fs.stat(directory).then(
@@ -58,26 +64,27 @@ async function unlockable(directory: string, cause: unknown): Promise<Bellwether
   );
   const isForeign = (errno === 'EACCES' || errno === 'EPERM') && owner !== process.geteuid?.();
   const hint = isForeign
-    ? `; it belongs to another user (uid ${String(owner)}): start the broker as that one`
+    ? `; it is owned by another user (uid ${String(owner)}), so start the broker as that user`
     : '';
   return new BellwetherError(
     'DATA_DIRECTORY_UNUSABLE',
-    `the data folder ${directory} cannot be locked: ${errno}${hint}`,
+    `the data directory ${directory} cannot be locked: ${errno}${hint}`,
     { metadata: { directory, errno }, cause },
   );
 }
 
-/** Where the socket of a folder is; `leave` once it is not needed there any more. */
+/** The location of a directory's lock socket. Call `dispose` when the path is no longer needed. */
 interface Place {
   readonly path: string;
-  /** The same for whoever wants this socket, by whatever path. */
+  /** Canonical name of the socket, which is the same for every path that leads to the directory. */
   readonly name: string;
   readonly leave: () => Promise<void>;
 }
 
 /**
- * In the folder itself, whoever asks: a place that depends on the user or the environment would let two brokers in.
- * Linux reaches it by a short path too; elsewhere a long one has its socket in /tmp.
+ * Resolves the path of the lock socket. The socket is inside the data directory, because a location that depends on
+ * the user or the environment would let two brokers acquire the lock. If the path is too long, Linux reaches it
+ * through /proc/self/fd, and other platforms place the socket in /tmp.
  */
 async function placeOf(directory: string): Promise<Place> {
   const real = await fs.realpath(directory);
@@ -95,7 +102,7 @@ function pathHash(path: string): string {
   return createHash('sha256').update(path).digest('hex').slice(0, 32);
 }
 
-/** @returns Undefined when another one listens. */
+/** Listens on the lock socket. Returns undefined if another process is already listening. */
 async function takeSocket(place: Place): Promise<Server | undefined> {
   const { path } = place;
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
@@ -108,10 +115,10 @@ async function takeSocket(place: Place): Promise<Server | undefined> {
 }
 
 /**
- * Removes a socket that nobody listens on. Two processes that do so at once could remove each other's
- * new one; on Linux a socket in the abstract namespace, which leaves nothing behind, keeps them apart.
+ * Removes a stale lock socket. Two processes that did this concurrently could remove each other's new socket. On
+ * Linux, a guard socket in the abstract namespace, which leaves no file, prevents that race.
  *
- * @returns False when another process is taking the lock at this moment.
+ * @returns False if another process is currently acquiring the lock.
  */
 async function removeDeadSocket({ path, name }: Place): Promise<boolean> {
   const guard = process.platform === 'linux' ? await bound(`\0bellwether-${pathHash(name)}`) : undefined;
@@ -124,26 +131,31 @@ async function removeDeadSocket({ path, name }: Place): Promise<boolean> {
   }
 }
 
-/** @returns A listening server, or undefined when the address is taken. */
+/** Returns a server that listens on `path`, or undefined if the address is in use. */
 function bound(path: string): Promise<Server | undefined> {
   return new Promise((resolve, reject) => {
     const server = createServer((socket) => {
       socket.destroy();
     });
-    // Stays for good: a connection that cannot be accepted is an error event too, and means nothing here.
+    // The handler stays registered, because a failed accept also emits an error event, which can be ignored.
     server.on('error', (error) => {
       if (errnoOf(error) === 'EADDRINUSE') resolve(undefined);
       else reject(error);
     });
     server.listen(path, () => {
-      // The lock must not keep a process alive that has nothing else to do.
+      // The lock must not keep an otherwise idle process alive.
       server.unref();
       resolve(server);
     });
   });
 }
 
-/** Only a refused connection proves that nobody listens; a full backlog, say, does not. @throws EACCES, EPERM */
+/**
+ * Checks whether a process is listening on a socket. ECONNREFUSED proves that the socket is stale, but other
+ * errors, such as a full backlog, do not.
+ *
+ * @throws EACCES or EPERM if the socket is not accessible.
+ */
 function probe(path: string): Promise<'live' | 'dead' | 'gone'> {
   return new Promise((resolve, reject) => {
     const socket = connect(path, () => {

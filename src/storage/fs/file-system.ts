@@ -1,75 +1,84 @@
 /**
- * The port to the disk: nothing outside an implementation of `FileSystem` touches it, so that the
- * simulator's disk, which loses what was not synced, sees every byte.
+ * The file system abstraction. All disk access goes through a `FileSystem` implementation, so the simulator can
+ * intercept every write and discard unsynced data in a simulated crash.
  */
 
 /**
- * An open file. Rejections carry the errno name in `code` (ENOSPC, EIO, ...).
+ * An open file. Errors carry the errno name in `code`, such as ENOSPC or EIO.
  *
- * A read sees everything written before, synced or not. After `close` no method may be called.
+ * A read sees all earlier writes, whether or not they have been fsynced. No method may be called after `close`.
  */
 export interface StorageFile {
   /**
-   * Writes all of `buffers`, one after the other, from byte `position`; the file grows as needed. The
-   * bytes must not change until it resolves. Resolving says nothing about the disk: `sync` does.
+   * Writes `buffers` consecutively at `position`, and extends the file if necessary. The buffers must not be
+   * modified until the promise resolves. The data is not durable until `sync` completes.
    */
   write(buffers: readonly Uint8Array[], position: number): Promise<void>;
-  /** Makes every write that has resolved durable (fdatasync: the data, and the size needed to read it). */
+  /** Makes all completed writes durable with fdatasync, which flushes the data and the file size. */
   sync(): Promise<void>;
   /**
-   * As `write`, and makes what it writes durable before it resolves, with all that is needed to read it; of
-   * other writes it says nothing. Quicker than `write` and `sync` while it is small.
+   * Writes `buffers` at `position` and makes them durable before resolving, including the metadata needed to read
+   * them. Other writes are not necessarily flushed. For small writes, this is faster than `write` followed by
+   * `sync`.
    */
   writeSynced(buffers: readonly Uint8Array[], position: number): Promise<void>;
-  /** Reads up to `into.length` bytes from byte `position`. @returns Bytes read; 0 at the end of the file. */
+  /**
+   * Reads up to `into.length` bytes at `position`. Returns the number of bytes read, which is 0 at the end of the
+   * file.
+   */
   read(into: Uint8Array, position: number): Promise<number>;
-  /** As `read`, blocking. */
+  /** Synchronous version of `read`. */
   readSync(into: Uint8Array, position: number): number;
-  /** Size in bytes. */
+  /** Returns the file size in bytes. */
   size(): Promise<number>;
-  /** Cuts or extends (with zeros) to `sizeBytes`. Durable after `sync`. */
+  /** Truncates or zero-extends the file to `sizeBytes`. The change is durable after `sync`. */
   truncate(sizeBytes: number): Promise<void>;
-  /** Waits for reads under way, then frees the file. Syncs nothing. */
+  /** Waits for reads in progress, then closes the file. Does not fsync. */
   close(): Promise<void>;
 }
 
-/** Folders and whole files. Paths are plain strings joined with '/'. */
+/** Operations on directories and whole files. Paths are strings with '/' as the separator. */
 export interface FileSystem {
-  /** Opens for reading and writing. Rejects with ENOENT when it is missing and `create` is false. */
+  /** Opens a file for reading and writing. Rejects with ENOENT if the file is missing and `create` is false. */
   open(path: string, options: { readonly create: boolean }): Promise<StorageFile>;
-  /** Names of files and folders in the folder, without '.' and '..', in no order. Rejects with ENOENT when it is missing. */
+  /**
+   * Returns the entry names of a directory in no particular order, excluding '.' and '..'. Rejects with ENOENT if
+   * the directory is missing.
+   */
   list(directory: string): Promise<string[]>;
-  /** Makes the folder and the missing ones above it, durably. Does nothing when it is there. */
+  /** Durably creates a directory and any missing parents. Does nothing if the directory exists. */
   makeDirectory(directory: string): Promise<void>;
-  /** Replaces `to` atomically. Durable after `syncDirectory`. */
+  /** Renames a file and atomically replaces `to`. The change is durable after `syncDirectory`. */
   rename(from: string, to: string): Promise<void>;
   /**
-   * Gives a file a second name, which counts as much as the first. Durable after `syncDirectory` of that one. Rejects with
-   * EEXIST when there is such a name, and where the disk knows no second ones.
+   * Creates a hard link `name` to the file at `path`. The link is durable after `syncDirectory` on its directory.
+   * Rejects with EEXIST if `name` exists, and also rejects if the file system does not support hard links.
    */
   link(path: string, name: string): Promise<void>;
-  /** Removes a file. Durable after `syncDirectory`. Rejects with ENOENT when it is missing. */
+  /** Deletes a file. The change is durable after `syncDirectory`. Rejects with ENOENT if the file is missing. */
   remove(path: string): Promise<void>;
-  /** Removes an empty folder. Rejects with ENOENT when it is missing. */
+  /** Deletes an empty directory. Rejects with ENOENT if the directory is missing. */
   removeDirectory(directory: string): Promise<void>;
-  /** Makes creations, renames and removals in the folder durable. */
+  /** Fsyncs a directory, which makes file creations, renames and deletions in it durable. */
   syncDirectory(directory: string): Promise<void>;
   /**
-   * Fills `into` from byte `position` of a file on, or up to its end. For files of which there are too many to keep all of
-   * them open. Rejects with ENOENT when it is missing. @returns Bytes read.
+   * Reads from `position` until `into` is full or the file ends. Use this for files that are too numerous to keep
+   * open, such as segments. Rejects with ENOENT if the file is missing.
+   *
+   * @returns The number of bytes read.
    */
   readAt(path: string, into: Uint8Array, position: number): Promise<number>;
-  /** As `readAt`, blocking. */
+  /** Synchronous version of `readAt`. */
   readAtSync(path: string, into: Uint8Array, position: number): number;
-  /** The whole file, or undefined when it is missing. For small files. */
+  /** Reads a small file completely. Returns undefined if the file is missing. */
   readFile(path: string): Promise<Uint8Array | undefined>;
-  /** Bytes that may still be written to the disk of the folder. */
+  /** Returns the available space in bytes on the file system that contains `directory`. */
   freeBytes(directory: string): Promise<number>;
-  /** Replaces the file atomically and durably: after a crash it holds the old bytes or the new ones. */
+  /** Replaces a file atomically and durably. After a crash, the file has either the old or the new contents. */
   writeFileDurably(path: string, bytes: Uint8Array): Promise<void>;
 }
 
-/** The folder that holds `path`. */
+/** Returns the directory that contains `path`. */
 export function parentDirectory(path: string): string {
   const slash = path.lastIndexOf('/');
   if (slash < 0) return '.';
@@ -77,8 +86,8 @@ export function parentDirectory(path: string): string {
 }
 
 /**
- * What an implementation's `writeFileDurably` does: write a temporary file beside it, fsync, rename,
- * fsync the folder.
+ * Implements `writeFileDurably`: writes a temporary file in the same directory, fsyncs it, renames it and fsyncs
+ * the directory.
  */
 export async function replaceFile(
   fileSystem: Pick<FileSystem, 'open' | 'rename' | 'syncDirectory'>,
@@ -98,7 +107,7 @@ export async function replaceFile(
   await fileSystem.syncDirectory(parentDirectory(path));
 }
 
-/** Fills `into` from byte `position` on, or up to the end of the file. @returns Bytes read. */
+/** Reads from `position` until `into` is full or the file ends. Returns the number of bytes read. */
 export async function readFully(
   file: Pick<StorageFile, 'read'>,
   into: Uint8Array,
@@ -113,7 +122,7 @@ export async function readFully(
   return done;
 }
 
-/** As `readFully`, blocking. */
+/** Synchronous version of `readFully`. */
 export function readFullySync(
   file: Pick<StorageFile, 'readSync'>,
   into: Uint8Array,
@@ -128,7 +137,7 @@ export function readFullySync(
   return done;
 }
 
-/** What is left of `buffers` after the kernel took `written` bytes: it may take fewer than asked. */
+/** Returns the part of `buffers` that remains to be written after a short write of `written` bytes. */
 export function unwritten(buffers: readonly Uint8Array[], written: number): Uint8Array[] {
   let skip = written;
   for (let i = 0; i < buffers.length; i++) {
@@ -140,7 +149,7 @@ export function unwritten(buffers: readonly Uint8Array[], written: number): Uint
   return [];
 }
 
-/** Gives back the room of a file whose name must stay. */
+/** Truncates a file to zero bytes, which frees its disk space without deleting it. */
 export async function emptyFile(fileSystem: Pick<FileSystem, 'open'>, path: string): Promise<void> {
   const file = await fileSystem.open(path, { create: false });
   try {

@@ -1,4 +1,4 @@
-/** The real disk: `FileSystem` on node:fs. */
+/** The production implementation of `FileSystem`, based on node:fs. */
 import * as fs from 'node:fs';
 import { resolve as absolute } from 'node:path';
 import { invariant } from '../../base/invariant.js';
@@ -13,7 +13,7 @@ import {
 } from './file-system.js';
 import { ReadFiles } from './read-files.js';
 
-/** Bounds how many things are under way at a time; the others wait, first come first served. */
+/** Limits the number of concurrent operations. Additional operations wait in FIFO order. */
 class Turns {
   readonly #max: number;
   #taken = 0;
@@ -25,7 +25,7 @@ class Turns {
 
   async take<T>(act: () => Promise<T>): Promise<T> {
     if (this.#taken < this.#max) this.#taken += 1;
-    // A call that ends gives its turn to the first that waits.
+    // A completed operation passes its permit directly to the first waiter.
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));
     try {
       return await act();
@@ -37,19 +37,20 @@ class Turns {
   }
 }
 
-/** Buffers in one writev; Linux and macOS refuse more (IOV_MAX). */
+/** Maximum number of buffers in one writev call (IOV_MAX on Linux and macOS). */
 const WRITEV_BUFFERS_MAX = 1024;
 
 /**
- * Reads of old records at a time, in this process: all file operations share the four threads of libuv, and a write of the
- * journal must not wait behind every reader. libuv itself gives slow work half of the threads.
+ * Maximum number of concurrent disk reads in the process. All file operations share libuv's four threads, and
+ * journal writes must not queue behind reads of old records. libuv likewise limits slow I/O to half of its threads.
  */
 const READS_AT_ONCE_MAX = 2;
 const reads = new Turns(READS_AT_ONCE_MAX);
 
 /**
- * Where a write with O_DSYNC is on the disk when it returns. Not on macOS: there it may stay in the cache of the drive, which
- * only F_FULLFSYNC empties, and that is what libuv makes of an fsync and an fdatasync (libuv#1124). Windows has no O_DSYNC.
+ * Platforms on which a write with O_DSYNC is durable when it returns. On macOS the data can remain in the drive's
+ * cache. Only F_FULLFSYNC flushes that cache, and libuv uses it for fsync and fdatasync (libuv#1124). Windows has
+ * no O_DSYNC.
  */
 const SYNCING_WRITES: ReadonlySet<NodeJS.Platform> = new Set(['linux']);
 
@@ -64,12 +65,15 @@ function promised<T>(start: (callback: Callback<T>) => void): Promise<T> {
   });
 }
 
-/** Raw descriptors and callbacks: the promises of FileHandle cost several times more a call. */
+/**
+ * A `StorageFile` that uses raw file descriptors and callbacks, because FileHandle costs several times more per
+ * call.
+ */
 class NodeStorageFile implements StorageFile {
   readonly #path: string;
   readonly #fd: number;
   readonly #platform: NodeJS.Platform;
-  /** Of the same file, with O_DSYNC; opened when it is first needed. */
+  /** Second descriptor for the file, opened with O_DSYNC on first use. */
   #syncedFd: number | undefined;
   #callsUnderWay = 0;
   #closed = false;
@@ -120,7 +124,7 @@ class NodeStorageFile implements StorageFile {
     return reads.take(() => this.readNow(into, position));
   }
 
-  /** For whoever has its turn already. */
+  /** Reads without acquiring a permit from the read semaphore. The caller must already hold one. */
   readNow(into: Uint8Array, position: number): Promise<number> {
     return this.#call((done) => {
       fs.read(this.#fd, into, 0, into.length, position, done);
@@ -128,7 +132,7 @@ class NodeStorageFile implements StorageFile {
   }
 
   readSync(into: Uint8Array, position: number): number {
-    invariant(!this.#closed, 'a closed file is not used');
+    invariant(!this.#closed, 'a closed file must not be used');
     return fs.readSync(this.#fd, into, 0, into.length, position);
   }
 
@@ -145,9 +149,12 @@ class NodeStorageFile implements StorageFile {
     });
   }
 
-  /** A descriptor closed under a call could be reused, and the call then reach another file. */
+  /**
+   * Closes the file after all operations in progress complete. Otherwise the descriptor could be reused, and a
+   * pending operation could access a different file.
+   */
   async close(): Promise<void> {
-    invariant(!this.#closed, 'a file is closed once');
+    invariant(!this.#closed, 'a file must be closed only once');
     this.#closed = true;
     if (this.#callsUnderWay > 0) {
       await new Promise<void>((resolve) => {
@@ -170,7 +177,7 @@ class NodeStorageFile implements StorageFile {
   }
 
   #call<T>(start: (callback: Callback<T>) => void): Promise<T> {
-    invariant(!this.#closed, 'a closed file is not used');
+    invariant(!this.#closed, 'a closed file must not be used');
     this.#callsUnderWay += 1;
     return promised<T>((settle) => {
       start((error, value) => {
@@ -226,7 +233,7 @@ class NodeFileSystem implements FileSystem {
     const path = absolute(directory);
     const first = await fs.promises.mkdir(path, { recursive: true });
     if (first === undefined) return;
-    // Each new folder is an entry of the one above it, which must be synced too.
+    // Fsync the parent of each new directory to make its directory entry durable.
     for (let made = path; made.length >= first.length; made = parentDirectory(made)) {
       await this.syncDirectory(parentDirectory(made));
     }
@@ -294,7 +301,11 @@ class NodeFileSystem implements FileSystem {
   }
 }
 
-/** The file system of this machine. @param platform That by whose rules writes are made durable. */
+/**
+ * Creates a `FileSystem` for the local disk.
+ *
+ * @param platform The platform whose durability rules apply to writes.
+ */
 export function createNodeFileSystem(platform: NodeJS.Platform = process.platform): FileSystem {
   return new NodeFileSystem(platform);
 }

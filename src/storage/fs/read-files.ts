@@ -1,8 +1,11 @@
-/** Keeps files open that are being read piece by piece: to open and close one takes longer than to read a piece of it. */
+/**
+ * Caches open files for repeated reads, because opening and closing a file takes longer than reading one chunk of
+ * it.
+ */
 
-/** Files kept open; the one that was used least lately is closed first. */
+/** Maximum number of open files in the cache. The least recently used file is closed first. */
 const FILES_MAX = 64;
-/** How long a file stays open that nobody reads. A removed one takes room on the disk until then. */
+/** Idle time after which a cached file is closed. A deleted file occupies disk space until it is closed. */
 const IDLE_MS = 1_000;
 
 interface ReadFile {
@@ -17,7 +20,7 @@ interface Opened<F> {
 
 export class ReadFiles<F extends ReadFile> {
   readonly #open: (path: string) => Promise<F>;
-  /** Least lately used first. */
+  /** Open files by path, least recently used first. */
   readonly #opened = new Map<string, Opened<F>>();
 
   constructor(open: (path: string) => Promise<F>) {
@@ -39,7 +42,7 @@ export class ReadFiles<F extends ReadFile> {
     }
   }
 
-  /** Another file may have this name from now on, or none. */
+  /** Evicts `path` from the cache. Call this when the file is deleted, renamed or replaced. */
   forget(path: string): void {
     const opened = this.#opened.get(path);
     if (opened === undefined) return;
@@ -60,7 +63,7 @@ export class ReadFiles<F extends ReadFile> {
     return opened;
   }
 
-  /** Whoever reads it still closes it in the end. */
+  /** Closes an evicted file if it has no readers. Otherwise the last reader closes it. */
   #closeUnread({ file, readers, idle }: Opened<F>): void {
     clearTimeout(idle);
     if (readers > 0) return;

@@ -1,9 +1,9 @@
-/** How trouble with the disk becomes a `BellwetherError` that names the file, the place and the errno. */
+/** Converts disk errors into `BellwetherError` instances that include the file, the position and the errno. */
 import type { FileSystem } from './file-system.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { UnknownForm } from '../../raft/unknown-form.js';
 
-/** Name of the errno (EIO, ENOSPC, ...), or the text of an error that has none. */
+/** Returns the errno name of an error, such as EIO or ENOSPC, or its message if it has no errno. */
 export function errnoOf(error: unknown): string {
   if (error instanceof Error && 'code' in error && typeof error.code === 'string') return error.code;
   return error instanceof Error ? error.message : String(error);
@@ -18,9 +18,10 @@ export function storageFailed(operation: string, path: string, cause: unknown): 
 }
 
 /**
- * True when there was no room on the disk, or none left of what the user may have. Not when a sync said so: of
- * what that covered nobody knows what was written (fsyncgate). A write that syncs covers what it writes and no more,
- * and when it is made again that is all written again.
+ * Returns whether a write failed because the disk is full or the disk quota is exceeded, and can be retried.
+ *
+ * A failed fsync is never retryable, because it is unknown which of the pages were written (fsyncgate). A failed
+ * O_DSYNC write is retryable, because it covers only its own data and the retry rewrites all of it.
  */
 export function isNoRoom({ reason, metadata }: BellwetherError): boolean {
   const { operation, errno } = metadata;
@@ -28,35 +29,44 @@ export function isNoRoom({ reason, metadata }: BellwetherError): boolean {
   return reason === 'STORAGE_FAILED' && (errno === 'ENOSPC' || errno === 'EDQUOT') && !isLate;
 }
 
-/** `positionBytes` counts from the start of the file. */
+/** Creates a STORAGE_CORRUPT error. `positionBytes` is relative to the start of the file. */
 export function storageCorrupt(path: string, positionBytes: number, what: string): BellwetherError {
-  return new BellwetherError('STORAGE_CORRUPT', `${path} is damaged at byte ${positionBytes}: ${what}`, {
+  return new BellwetherError('STORAGE_CORRUPT', `${path} is corrupt at byte ${positionBytes}: ${what}`, {
     metadata: { file: path, position: String(positionBytes) },
   });
 }
 
-/** As `storageCorrupt`, when the newest of the journal is not there: what the broker promised last is forgotten. */
+/**
+ * Creates a STORAGE_CORRUPT error for a journal whose tail is missing, which means that the broker has lost votes
+ * or acknowledged entries.
+ */
 export function endMissing(path: string, positionBytes: number, what: string): BellwetherError {
   const { reason, message, metadata } = storageCorrupt(path, positionBytes, what);
   return new BellwetherError(reason, message, { metadata: { ...metadata, missing: 'end' } });
 }
 
-/** True for an error of `endMissing`: the broker is as one that lost its disk. */
+/**
+ * Returns whether an error was created by `journalTailMissing`. The broker must then be treated as having lost its
+ * disk.
+ */
 export function hasForgotten(error: unknown): error is BellwetherError {
   return error instanceof BellwetherError && error.metadata['missing'] === 'end';
 }
 
-/** What another release wrote is whole, and of use to that release: it is neither damage nor cut. */
+/**
+ * Creates a DATA_DIRECTORY_UNUSABLE error for data in an unsupported format. The data is valid for the release that
+ * wrote it, so it is neither reported as corrupt nor truncated.
+ */
 export function ofAnotherRelease(path: string, { what, found, known }: UnknownForm): BellwetherError {
   return new BellwetherError(
     'DATA_DIRECTORY_UNUSABLE',
-    `${path} was written by another release: ${what} has ${found}, and this release knows ${known}; ` +
+    `${path} was written by another release: ${what} has ${found}, but this release supports ${known}; ` +
       'start the release that wrote it, or a later one',
     { metadata: { file: path, found: `${what}: ${found}`, known } },
   );
 }
 
-/** Runs one call of the file-system port; its rejection becomes STORAGE_FAILED. */
+/** Runs a file system operation and converts any failure into a STORAGE_FAILED error. */
 export async function attempt<T>(operation: string, path: string, call: () => Promise<T>): Promise<T> {
   try {
     return await call();
@@ -65,7 +75,11 @@ export async function attempt<T>(operation: string, path: string, call: () => Pr
   }
 }
 
-/** Names in a folder; none when it is missing. @throws STORAGE_FAILED */
+/**
+ * Returns the entry names of a directory, or an empty list if the directory is missing.
+ *
+ * @throws STORAGE_FAILED
+ */
 export async function listNames(fileSystem: FileSystem, directory: string): Promise<string[]> {
   return attempt('list', directory, async () => {
     try {

@@ -1,9 +1,9 @@
-/** Whether a data folder can be used at all, told with its path and the errno. */
+/** Checks that a data directory is accessible, and reports failures with the path and errno. */
 import type { FileSystem } from './file-system.js';
 import { errnoOf } from './storage-errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 
-/** Runs a call about the folder; its rejection becomes DATA_DIRECTORY_UNUSABLE. */
+/** Runs an operation on the data directory and converts any failure into a DATA_DIRECTORY_UNUSABLE error. */
 export async function usable<T>(directory: string, call: () => Promise<T>): Promise<T> {
   try {
     return await call();
@@ -11,13 +11,17 @@ export async function usable<T>(directory: string, call: () => Promise<T>): Prom
     const errno = errnoOf(error);
     throw new BellwetherError(
       'DATA_DIRECTORY_UNUSABLE',
-      `the data folder ${directory} cannot be used: ${errno}`,
+      `the data directory ${directory} cannot be used: ${errno}`,
       { metadata: { directory, errno }, cause: error },
     );
   }
 }
 
-/** @throws DATA_DIRECTORY_UNUSABLE when no file can be made in the folder, or removed. */
+/**
+ * Verifies that a directory is writable by creating and deleting a file in it.
+ *
+ * @throws DATA_DIRECTORY_UNUSABLE if either step fails.
+ */
 export async function probeWritable(fileSystem: FileSystem, directory: string): Promise<void> {
   const path = `${directory}/probe.tmp`;
   await usable(directory, async () => {

@@ -1,6 +1,7 @@
 /**
- * Keeps the mark of the journal's end (end-mark.ts) up to date, at next to no cost: no write of the journal waits for
- * it, but the first into a new file. It follows a step in which a file grows at once, and all else once a second.
+ * Updates the end mark (end-mark.ts), which records how far the journal is durable. The mark is written immediately
+ * after preallocation extends a journal file, and otherwise at most once per second. Only the first write to a new
+ * journal file waits for it.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 
@@ -15,13 +16,13 @@ import type { StorageFile } from '../fs/file-system.js';
 import { attempt, isNoRoom } from '../fs/storage-errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 
-/** Pause between two marks of a journal that is written to. */
+/** Interval between end mark updates while the journal is being written. */
 const MARK_PAUSE_MS = 1_000;
 
 export interface EndMarkerOptions extends MarkPlace {
-  /** Resolves when it is time for the next mark. Default: a second later. */
+  /** Resolves when the next end mark update is due. Defaults to a delay of one second. */
   readonly pause?: (() => Promise<void>) | undefined;
-  /** The disk failed. */
+  /** Called when a background write of the end mark fails. */
   readonly onFailed: (error: BellwetherError) => void;
 }
 
@@ -32,7 +33,7 @@ export class EndMarker {
   #number = 0;
   #wanted: EndMark;
   #written: EndMark | undefined;
-  /** Runs one write at a time. */
+  /** Tail of the promise chain that serializes writes. */
   #last: Promise<unknown> = Promise.resolve();
   #isQueued = false;
   #isPausing = false;
@@ -45,8 +46,10 @@ export class EndMarker {
   }
 
   /**
-   * @param before The mark that the folder has.
-   * @param mark Where the journal ends, durably.
+   * Opens the end mark file, creating it if necessary, and writes the current end of the journal.
+   *
+   * @param before The end mark currently on disk, if any.
+   * @param mark The durable end of the journal.
    * @throws STORAGE_FAILED
    */
   static async open(
@@ -64,21 +67,30 @@ export class EndMarker {
     return marker;
   }
 
-  /** A new file was begun. What goes into it waits for this. @throws STORAGE_FAILED */
+  /**
+   * Writes the end mark for a new journal file. Await this before writing frames to the file.
+   *
+   * @throws STORAGE_FAILED
+   */
   async began(mark: EndMark): Promise<void> {
     this.#wanted = mark;
     await this.#write();
   }
 
-  /** What is durable so far. */
+  /** Reports the journal's new durable end and schedules an end mark update. */
   reached(mark: EndMark): void {
-    // A large batch makes the file grow each time, and has no zeros written ahead: it waits its turn.
+    // Large write batches extend the file every time without preallocation, so they wait for the periodic update.
     const isStep = mark.sizeBytes > this.#wanted.sizeBytes && mark.sizeBytes > mark.end;
     this.#wanted = mark;
     if (isStep || !this.#isPausing) this.#writeSoon();
   }
 
-  /** @param isTrusted False leaves the mark as it is. @throws STORAGE_FAILED */
+  /**
+   * Closes the end mark file.
+   *
+   * @param isTrusted Whether to write the latest end mark before closing.
+   * @throws STORAGE_FAILED
+   */
   async close(isTrusted: boolean): Promise<void> {
     this.#isClosed = true;
     if (isTrusted) await this.#write();
@@ -115,7 +127,7 @@ export class EndMarker {
       try {
         await this.#put(this.#wanted);
       } catch (error) {
-        // On a full disk it is late; the journal goes on there too.
+        // A full disk only delays the end mark. It does not stop the journal.
         if (!(error instanceof BellwetherError) || !isNoRoom(error)) throw error;
       }
     });
@@ -129,13 +141,13 @@ export class EndMarker {
     const { block, at } = encodeEndMark({ ...mark, number }, incarnation);
     const file = this.#file;
     if (file === undefined) {
-      // At its place, with an empty block beside it.
+      // Create the file with the end mark in its block and the other block zeroed.
       const whole = Buffer.alloc(2 * block.length);
       block.copy(whole, at);
       await attempt('write', this.#path, () => fileSystem.writeFileDurably(this.#path, whole));
       this.#file = await this.#open();
     } else {
-      // Without room it is made again, at the same place: the other block stays good.
+      // If the disk is full, the retry writes the same block, so the other block stays valid.
       await attempt('synced write', this.#path, () => file.writeSynced([block], at));
     }
     this.#number = number;
@@ -147,7 +159,7 @@ export class EndMarker {
   }
 }
 
-/** Keeps no process alive. */
+/** Waits for the update interval without keeping the process alive. */
 async function pause(): Promise<void> {
   await delay(MARK_PAUSE_MS, undefined, { ref: false });
 }

@@ -1,4 +1,4 @@
-/** Opens what there is of a journal: the checkpoint, the segments it names, and the files from there on. */
+/** Opens an existing journal: the checkpoint, the segments that it lists, and the journal files that follow it. */
 import { Ballast } from '../space/ballast.js';
 import { type CheckpointPlace, readCheckpoint } from '../segments/checkpoint.js';
 import { checkReach, readEndMark } from '../format/end-mark.js';
@@ -21,11 +21,19 @@ import { asLogIndex, type GroupId } from '../../raft/types.js';
 
 const MEBIBYTE = 1024 * 1024;
 const DEFAULT_FILE_BYTES = 64 * MEBIBYTE;
-/** With 4 MiB each sync costs the kernel twice as much, as the zeros share large folios. */
+/**
+ * Default preallocation step. A step of 4 MiB doubles the kernel's cost per fsync, because the zeros share large
+ * folios.
+ */
 const DEFAULT_PREALLOCATE_BYTES = MEBIBYTE;
-/** A file must hold its header, and positions in it, with a batch beyond `fileBytes`, are 32 bits. */
+/**
+ * Upper limit on `fileBytes`. File positions must fit in 32 bits even when the last write batch exceeds
+ * `fileBytes`.
+ */
 const FILE_BYTES_MAX = 1024 * MEBIBYTE;
-/** With the last entry, which may overshoot, still within the 32 bits of a sample. */
+/**
+ * Upper limit on the segment size. Positions in the index must fit in 32 bits even when the last entry exceeds it.
+ */
 const SEGMENT_BYTES_MAX = 2048 * MEBIBYTE;
 
 export interface OpenedJournal extends Pick<FoundJournal, 'files' | 'groups'> {
@@ -33,16 +41,17 @@ export interface OpenedJournal extends Pick<FoundJournal, 'files' | 'groups'> {
   readonly marker: EndMarker;
   readonly writerOptions: WriterOptions;
   readonly place: CheckpointPlace;
-  /** As the checkpoint left it. */
+  /** The segment copier, initialized from the checkpoint. */
   readonly copier: SegmentCopier;
   readonly superseded: Superseded;
   readonly ballast: Ballast;
 }
 
 /**
- * Looks at everything first. Only when all of it is whole, and of forms that this release knows, is anything changed.
+ * Opens and recovers the journal's files. Nothing is modified until all data has been validated and all formats are
+ * known to be supported.
  *
- * @throws As `Journal.open`.
+ * @throws The errors documented for `Journal.open`.
  */
 export async function openFiles(
   options: JournalOptions,
@@ -54,9 +63,18 @@ export async function openFiles(
   const bytesMax = options.ballastBytes ?? 0;
   const segmentBytesMax = options.segmentBytes ?? SEGMENT_BYTES_MAX;
   const preallocateBytes = options.preallocateBytes ?? DEFAULT_PREALLOCATE_BYTES;
-  invariant(fileBytes > FILE_HEADER_BYTES && fileBytes <= FILE_BYTES_MAX, 'journal file size in bounds');
-  invariant(segmentBytesMax > 0 && segmentBytesMax <= SEGMENT_BYTES_MAX, 'segment size in bounds');
-  invariant(preallocateBytes > 0 && preallocateBytes <= fileBytes, 'preallocation step in bounds');
+  invariant(
+    fileBytes > FILE_HEADER_BYTES && fileBytes <= FILE_BYTES_MAX,
+    'the journal file size must be within its limits',
+  );
+  invariant(
+    segmentBytesMax > 0 && segmentBytesMax <= SEGMENT_BYTES_MAX,
+    'the segment size must be within its limits',
+  );
+  invariant(
+    preallocateBytes > 0 && preallocateBytes <= fileBytes,
+    'the preallocation step must be within its limits',
+  );
   const spares = new SpareFiles(fileSystem, fileBytes);
   const writerOptions = {
     fileSystem,
@@ -107,23 +125,26 @@ export async function openFiles(
   return { files, groups: found.groups, end, marker, writerOptions, place, copier, superseded, ballast };
 }
 
-/** What a state machine has taken in was committed, whatever the hint in the journal says. */
+/**
+ * Raises each group's commit index to the index of its checkpointed state. Applied entries are known to be
+ * committed, even if the commit index stored in the journal is lower.
+ */
 function raiseCommits({ groups }: FoundJournal, { directory }: CheckpointPlace): void {
   for (const [group, found] of groups) {
     const { hardState, log, machine } = found;
     if (machine === undefined || machine.index <= hardState.commit) continue;
     if (machine.index > log.lastIndex) {
-      throw endMissing(directory, 0, `group ${String(group)} ends before what it had committed`);
+      throw endMissing(directory, 0, `the log of Raft group ${String(group)} ends before its commit index`);
     }
     groups.set(group, { ...found, hardState: { ...hardState, commit: asLogIndex(machine.index) } });
   }
 }
 
 /**
- * Finds the files of segments that the checkpoint does not name: of an attempt that was cut short, or those
- * that were about to be removed.
+ * Finds segment files that the checkpoint does not list. They come from an interrupted write or were about to be
+ * deleted.
  *
- * @throws STORAGE_CORRUPT when a file that it names is missing.
+ * @throws STORAGE_CORRUPT if a file that the checkpoint lists is missing.
  */
 async function findLeftovers(
   place: CheckpointPlace,
@@ -156,7 +177,7 @@ async function findLeftovers(
   return { remove };
 }
 
-/** Removes files before the checkpoint, and those whose creation was cut short. */
+/** Deletes the journal files that precede the checkpoint, and temporary files from an interrupted file creation. */
 async function removeEarlierFiles(place: CheckpointPlace, first: number): Promise<void> {
   const { fileSystem, directory } = place;
   const sequences = await listJournalFiles(fileSystem, directory);

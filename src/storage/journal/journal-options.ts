@@ -1,4 +1,4 @@
-/** What a journal is opened with, and whom it tells. */
+/** Configuration options and listener callbacks of the journal. */
 import type { FileSystem } from '../fs/file-system.js';
 import type { FormCheck } from '../format/form-check.js';
 import type { MachineState } from '../segments/stored-group.js';
@@ -6,53 +6,72 @@ import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { GroupId } from '../../raft/types.js';
 import type { DamagedSegmentError } from '../format/damaged-segment-error.js';
 
-/** Called as a write begins; what it returns, once the disk has it. */
+/** Called when a journal write starts. The returned function is called when the write is durable. */
 export type TimeWrite = (bytes: number) => () => void;
 
 export interface JournalOptions {
   readonly fileSystem: FileSystem;
-  /** Folder that holds the journal's files and nothing else; made when it is missing. */
+  /** Directory that contains only the journal's files. Created if it is missing. */
   readonly directory: string;
-  /** Folder for what is copied out of the journal; made when it is needed. Default `segments`, beside it. */
+  /** Directory for segments, created on demand. Defaults to `segments` next to the journal directory. */
   readonly segmentsDirectory?: string;
-  /** UUID of the data folder; files of another one are refused. */
+  /** UUID of the data directory. Files with a different incarnation are rejected. */
   readonly incarnation: string;
-  /** Refuses contents of a later release when the journal is opened. Default: they are not looked at. */
+  /**
+   * Validator that rejects entries and snapshots in unsupported formats during recovery. By default they are not
+   * checked.
+   */
   readonly forms?: FormCheck;
-  /** A new file is begun when one has at least this many bytes; a batch may overshoot. Default 64 MiB. */
+  /** Size at which the journal rolls to a new file. The last write batch can exceed it. Defaults to 64 MiB. */
   readonly fileBytes?: number;
-  /** A new segment is begun when one has at least this many bytes, whatever its group asks for. Default 2 GiB. */
+  /** Upper limit on the segment size, regardless of the size configured for a Raft group. Defaults to 2 GiB. */
   readonly segmentBytes?: number;
-  /** Full files copied into segments before a checkpoint lets them go; a restart reads these. Default 2. */
+  /**
+   * Number of full journal files copied into segments between checkpoints. A restart replays these files. Defaults
+   * to 2.
+   */
   readonly checkpointFiles?: number;
-  /** Step in which a file is extended with zeros ahead of the frames. Default 1 MiB. */
+  /** Increment in which a journal file is preallocated with zeros. Defaults to 1 MiB. */
   readonly preallocateBytes?: number;
-  /** Payload bytes of durable entries kept in memory, for all groups together; large ones count more. Default 64 MiB. */
+  /**
+   * Size of the payload cache that all Raft groups share. Large payloads are weighted more heavily. Defaults to 64
+   * MiB.
+   */
   readonly cacheBytes?: number;
-  /** Room kept for when the disk is full, in a file `ballast` beside the folder. Default 0, none. */
+  /**
+   * Size of the `ballast` file next to the journal directory, which reserves disk space. Defaults to 0 (disabled).
+   */
   readonly ballastBytes?: number;
-  /** Resolves when it is time to write again what found no room on the disk. Default: 250 ms later. */
+  /** Resolves when a write that failed on a full disk should be retried. Defaults to a delay of 250 ms. */
   readonly roomRetry?: () => Promise<void>;
-  /** Resolves when it is time to mark anew how far the journal goes. Default: a second later. */
+  /** Resolves when the next update of the journal's end mark is due. Defaults to a delay of one second. */
   readonly markPause?: () => Promise<void>;
-  /** Times the writes of the journal. Default: nobody does. */
+  /** Optional hook that measures the latency of journal writes. */
   readonly timeWrite?: TimeWrite | undefined;
-  /** Bytes submitted and not yet durable: a limit that callers must keep, asserted. Default 512 MiB. */
+  /** Maximum bytes submitted but not yet durable. Exceeding it is an invariant violation. Defaults to 512 MiB. */
   readonly pendingBytesMax?: number;
 }
 
-/** Called from the event loop, never from inside `submit`. */
+/** Callbacks of the journal. They are called asynchronously, never from within `submit`. */
 export interface JournalListener {
-  /** Everything up to `sequence` is on disk. In order; not every number is named. */
+  /**
+   * Called when all submissions up to `sequence` are durable. Sequence numbers increase, but some can be skipped.
+   */
   onDurable(sequence: number): void;
-  /** The disk can no longer be trusted; nothing more becomes durable. Called at most once. */
+  /** Called at most once, after a fatal storage error. No further submissions become durable. */
   onFailed(error: BellwetherError): void;
-  /** Has a damaged stretch of a segment mended by `GroupLog.repair`; rejects when it cannot be. Left out: it never is. */
+  /**
+   * Repairs a corrupt segment range with `GroupLog.repair`, and rejects if the repair fails. If this callback is
+   * omitted, segments are never repaired.
+   */
   mend?(group: GroupId, damage: DamagedSegmentError): Promise<void>;
-  /** For a checkpoint: what the state machine of a group has come to; undefined when nobody knows. */
+  /** Returns the state of a Raft group's state machine for a checkpoint, or undefined if it is unavailable. */
   machineState?(group: GroupId): MachineState | undefined;
-  /** How long a group's segments should get; undefined for 64 MiB. */
+  /** Returns the target segment size of a Raft group, or undefined for the default of 64 MiB. */
   segmentBytes?(group: GroupId): number | undefined;
-  /** Whether a full file of the journal may become a segment of the group. Left out: its entries are always copied. */
+  /**
+   * Returns whether a full journal file may be hard-linked as a segment of the Raft group. If this callback is
+   * omitted, entries are always copied.
+   */
   mayKeepFiles?(group: GroupId): boolean;
 }

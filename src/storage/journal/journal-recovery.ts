@@ -1,9 +1,9 @@
 /**
- * Opens the files of a journal from the checkpoint on, replays them, and then leaves the last one ready for the
- * next frame. Nothing is changed before all has been looked at.
+ * Recovers the journal: replays the files after the checkpoint and prepares the last file for appending. Nothing is
+ * modified until all files have been validated.
  *
- * What a crash can leave is one torn batch at the very end, which is mended. Everything else is damage, and
- * refused (I23).
+ * A crash can leave only one torn write batch at the end of the journal, which recovery discards. Any other invalid
+ * data is corruption, and recovery fails (I23).
  */
 import type { Checkpoint } from '../segments/checkpoint.js';
 import type { EndMark } from '../format/end-mark.js';
@@ -30,28 +30,32 @@ import { attempt, endMissing, ofAnotherRelease, storageCorrupt } from '../fs/sto
 import type { GroupId } from '../../raft/types.js';
 
 export interface FoundJournal {
-  /** All open, in sequence order. */
+  /** The open journal files, ordered by sequence number. */
   readonly files: JournalFile[];
   readonly groups: Map<GroupId, RecoveredGroup>;
-  /** How far it goes; undefined when there is no file. */
+  /** End of the recovered journal, or undefined if there is no journal file. */
   readonly reach: EndMark | undefined;
-  /** Makes all that was found durable, and the last file, or a first one, ready for the next frame. Call it once. */
+  /**
+   * Makes the recovered data durable and prepares the last file for appending, or creates the first file. Call this
+   * once.
+   */
   mend(): Promise<JournalEnd>;
 }
 
-/** What the file before says that the next one must begin with. */
+/** The end of the previous journal file, which the header of the next file must match. */
 interface Seam {
-  /** Undefined when that file is gone, and the checkpoint says so. */
+  /** The previous file, or undefined if the values come from the checkpoint. */
   readonly file: JournalFile | undefined;
   readonly end: number;
   readonly nextBatch: number;
 }
 
 /**
- * Reads one file at a time into memory, and changes nothing. Closes all files again when it fails.
+ * Reads and replays the journal files one at a time, without modifying them. Closes all files on failure.
  *
- * @param checkpoint Where to begin; undefined for the first file. Files before it are left alone.
- * @param forms Left out, what is in entries and snapshots is not looked at.
+ * @param checkpoint The checkpoint to start from, or undefined to start at the first file. Earlier files are
+ * ignored.
+ * @param validator Validates the formats of entries and snapshots. If omitted, they are not checked.
  */
 export async function findJournal(
   options: WriterOptions,
@@ -88,7 +92,10 @@ export async function findJournal(
   }
 }
 
-/** A file with a successor was synced to its end: frames up to where the next file says, which is checked with that. */
+/**
+ * Replays a journal file that is not the last. Such a file was completely fsynced, so the caller verifies the
+ * returned end position against the header of the next file.
+ */
 async function findEarlierFile(
   options: WriterOptions,
   sequence: number,
@@ -111,13 +118,17 @@ async function findLastFile(
   replay: JournalReplay,
 ): Promise<Pick<FoundJournal, 'reach' | 'mend'>> {
   const { file, bytes } = await openAndRead(options, sequence, files);
-  // It got its name once its header was durable.
-  if (bytes.length < FILE_HEADER_BYTES) throw endMissing(file.path, bytes.length, 'the file was cut short');
+  // A journal file is renamed into place only after its header is durable, so a shorter file has lost data.
+  if (bytes.length < FILE_HEADER_BYTES) throw endMissing(file.path, bytes.length, 'the file is truncated');
   const header = checkedHeader(options, file, bytes, seam);
   const scan = replayFile(file, bytes, header, replay);
   const { laterBatchAt, end } = findRemnants(file, bytes, scan.end);
   if (laterBatchAt !== undefined) {
-    throw storageCorrupt(file.path, scan.end, `bad frame before a later write at byte ${laterBatchAt}`);
+    throw storageCorrupt(
+      file.path,
+      scan.end,
+      `an invalid frame precedes a later write at byte ${laterBatchAt}`,
+    );
   }
   const mend = async (): Promise<JournalEnd> => {
     await mendTail(options, file, bytes, scan, end);
@@ -128,14 +139,14 @@ async function findLastFile(
 }
 
 /**
- * Makes the last file durable as it was read, without headers of its present life behind the last good frame.
+ * Makes the recovered contents of the last journal file durable and erases the headers of a torn write.
  *
- * - What was read may be in the kernel's memory only, when the process was killed before the sync; and
- *   after a failed sync the kernel takes it for clean, and a further sync would do nothing. So what may
- *   not be durable, the last batch (or the header, when there is none), is written again.
- * - What is left of a torn batch becomes zeros, as far as it has headers, so that it is never taken for frames later.
- * - So does what the crash has kept from behind the last payload: the file reaches to the end of its frames.
- * - The size may be in the kernel's memory only as well: the last bytes are written too.
+ * - The last write batch, or the file header if there is no batch, is rewritten. If the process was killed before
+ *   an fsync, the data may exist only in the page cache. After a failed fsync the kernel marks those pages clean,
+ *   so another fsync alone would do nothing.
+ * - A torn write batch is zeroed up to its last header, so that it is never mistaken for valid frames later.
+ * - Padding that the crash removed after the last payload is restored, so that the file covers all its frames.
+ * - The last bytes of the file are also rewritten, because the file size may not be durable either.
  */
 async function mendTail(
   options: WriterOptions,
@@ -189,10 +200,10 @@ async function readWhole(file: JournalFile): Promise<Buffer> {
 }
 
 /**
- * The header of a file, which must fit the folder and the file before.
+ * Decodes a journal file header and validates it against the data directory and the previous file.
  *
- * @throws STORAGE_CORRUPT when it is damaged, or does not.
- * @throws DATA_DIRECTORY_UNUSABLE when it is of a version that this release does not know.
+ * @throws STORAGE_CORRUPT if the header is corrupt or does not match.
+ * @throws DATA_DIRECTORY_UNUSABLE if the format version is unsupported.
  */
 function checkedHeader(
   options: WriterOptions,
@@ -203,15 +214,15 @@ function checkedHeader(
   const unknown = unknownFile(bytes);
   if (unknown !== undefined) throw ofAnotherRelease(file.path, unknown);
   const header = decodeFileHeader(bytes);
-  if (header === undefined) throw storageCorrupt(file.path, 0, 'the file header is bad');
+  if (header === undefined) throw storageCorrupt(file.path, 0, 'the file header is invalid');
   if (header.sequence !== file.sequence) {
-    throw storageCorrupt(file.path, 0, `the header is that of file ${header.sequence}`);
+    throw storageCorrupt(file.path, 0, `the header belongs to journal file ${header.sequence}`);
   }
   if (header.incarnation !== options.incarnation) {
     throw storageCorrupt(
       file.path,
       0,
-      `it belongs to incarnation ${header.incarnation}, not ${options.incarnation}`,
+      `the file belongs to incarnation ${header.incarnation}, not ${options.incarnation}`,
     );
   }
   if (header.previousEnd !== (seam?.end ?? 0) || header.firstBatch !== (seam?.nextBatch ?? 1)) {
@@ -231,8 +242,8 @@ function replayFile(file: JournalFile, bytes: Buffer, header: FileHeader, replay
 }
 
 /**
- * Whether the folder holds a journal that may have remembered anything: any file beyond one that has
- * nothing behind its header.
+ * Returns whether the directory contains a journal that may hold data. A journal is empty only if it has no files,
+ * or has only the first file with nothing after the header.
  */
 export async function journalHoldsFrames(fileSystem: FileSystem, directory: string): Promise<boolean> {
   const sequences = await listJournalFiles(fileSystem, directory);

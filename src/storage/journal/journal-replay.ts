@@ -1,4 +1,4 @@
-/** Rebuilds each group's hard state and log from the frames of the journal, in their order. */
+/** Rebuilds each Raft group's hard state and log by replaying the journal's frames in order. */
 import { InvariantError } from '../../base/invariant.js';
 import {
   asGroupId,
@@ -20,11 +20,11 @@ import { decodeSnapshotPayload, unknownSnapshotPayload } from '../format/snapsho
 import { ofAnotherRelease, storageCorrupt } from '../fs/storage-errors.js';
 import type { MachineState, StoredGroup } from '../segments/stored-group.js';
 
-/** What the journal holds for one group. */
+/** The recovered state of one Raft group. */
 export interface RecoveredGroup {
   readonly hardState: HardState;
   readonly log: GroupLog;
-  /** What its state machine had come to at the last checkpoint. */
+  /** State of the group's state machine at the last checkpoint. */
   readonly machine?: MachineState | undefined;
 }
 
@@ -35,7 +35,7 @@ export class JournalReplay {
   readonly #context: GroupLogContext;
   readonly #forms: FormCheck | undefined;
 
-  /** @param stored What the checkpoint says of the groups. */
+  /** @param stored The Raft groups loaded from the checkpoint. */
   constructor(context: GroupLogContext, stored: Iterable<StoredGroup> = [], forms?: FormCheck) {
     this.#context = context;
     this.#forms = forms;
@@ -46,11 +46,11 @@ export class JournalReplay {
   }
 
   /**
-   * Applies one good frame.
+   * Applies one frame whose checksums are valid.
    *
-   * @throws STORAGE_CORRUPT when it does not follow from the frames before: `Journal.submit` never writes
-   * such a one, so something is missing or of another journal.
-   * @throws DATA_DIRECTORY_UNUSABLE when what is in it has a form that this release does not know.
+   * @throws STORAGE_CORRUPT if the frame is inconsistent with the earlier frames. `Journal.submit` never writes
+   * such a frame, so data is missing or comes from another journal.
+   * @throws DATA_DIRECTORY_UNUSABLE if the payload has an unsupported format.
    */
   apply(file: JournalFile, header: Readonly<FrameHeader>, payload: Buffer, position: number): void {
     const group = asGroupId(header.group);
@@ -65,7 +65,7 @@ export class JournalReplay {
       log: new GroupLog(group, this.#context),
     };
     const refuse = (what: string): never => {
-      throw storageCorrupt(file.path, position, `group ${group}: ${what}`);
+      throw storageCorrupt(file.path, position, `Raft group ${group}: ${what}`);
     };
     if (header.type === FRAME_TYPE.HARD_STATE) {
       const hardState = hardStateAfter(before, header, payload, refuse);
@@ -81,7 +81,7 @@ export class JournalReplay {
         before.log.restore(asLogIndex(index), slot, payload);
       } catch (error) {
         if (!(error instanceof InvariantError)) throw error;
-        refuse(`entry ${index} is no membership: ${error.message}`);
+        refuse(`entry ${index} is not a valid membership: ${error.message}`);
       }
     }
   }
@@ -106,23 +106,24 @@ function hardStateAfter(
 ): HardState {
   const term = asTerm(header.term);
   const commit = asLogIndex(header.index);
-  if (term < hardState.term) refuse(`the term falls from ${hardState.term} to ${term}`);
+  if (term < hardState.term) refuse(`the term decreases from ${hardState.term} to ${term}`);
   if (commit > log.lastIndex) refuse(`commit index ${commit} is beyond the last entry ${log.lastIndex}`);
-  if (commit < log.firstIndex - 1) refuse(`commit index ${commit} is before the snapshot of the log`);
+  if (commit < log.firstIndex - 1) refuse(`commit index ${commit} is below the snapshot index`);
   return { term, votedFor: header.kind === 0 ? undefined : utf8.decode(payload), commit };
 }
 
 function checkEntry({ hardState, log }: RecoveredGroup, header: Readonly<FrameHeader>, refuse: Refuse): void {
   const { index, term } = header;
   if (index === 0 || index > log.lastIndex + 1) {
-    refuse(`entry ${index} follows entry ${log.lastIndex}`);
+    refuse(`entry ${index} cannot follow entry ${log.lastIndex}`);
   }
-  if (index <= hardState.commit) refuse(`entry ${index} replaces a committed one`);
-  if (term > hardState.term) refuse(`entry ${index} has a term above the group's ${hardState.term}`);
-  if (term < log.termAt(asLogIndex(index - 1))) refuse(`the term falls at entry ${index}`);
+  if (index <= hardState.commit) refuse(`entry ${index} overwrites a committed entry`);
+  if (term > hardState.term)
+    refuse(`entry ${index} has a term higher than the current term ${hardState.term}`);
+  if (term < log.termAt(asLogIndex(index - 1))) refuse(`the term decreases at entry ${index}`);
 }
 
-/** The same rule as when it was written: `GroupLog.install`. */
+/** Replays a SNAPSHOT frame with the same rules that `GroupLog.install` applied when the frame was written. */
 function applySnapshot(
   { hardState, log }: RecoveredGroup,
   header: Readonly<FrameHeader>,
@@ -132,14 +133,14 @@ function applySnapshot(
   const term = asTerm(header.term);
   const index = asLogIndex(header.index);
   const parts = decodeSnapshotPayload(payload);
-  if (parts === undefined) return refuse(`the snapshot at ${index} is malformed`);
-  if (term > hardState.term) refuse(`the snapshot at ${index} has a term above the group's`);
+  if (parts === undefined) return refuse(`the snapshot at index ${index} is malformed`);
+  if (term > hardState.term) refuse(`the snapshot at index ${index} has a term higher than the current term`);
   const snapshot = { index, term, ...parts };
   const objection = log.objectionTo(snapshot);
   if (objection !== undefined) refuse(objection);
   const replacedLog = log.restoreSnapshot(snapshot);
   if (replacedLog && index <= hardState.commit) {
-    refuse(`the snapshot at ${index} replaces a committed entry`);
+    refuse(`the snapshot at index ${index} overwrites a committed entry`);
   }
   return { ...hardState, commit: asLogIndex(Math.max(hardState.commit, index)) };
 }

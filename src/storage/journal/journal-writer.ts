@@ -1,9 +1,9 @@
 /**
- * Writes batches to the end of the journal, one at a time: lays them out, rolls to a new file, keeps
- * zeros written ahead, syncs. It decides nothing about order or failure; see journal.ts.
+ * Appends write batches to the journal, one at a time. It encodes frames, rolls to new files, preallocates space
+ * and fsyncs. Ordering and failure handling are in journal.ts.
  *
- * Invariant, on which recovery rests: a batch is written only when everything before it, including the
- * creation of its file, is durable.
+ * Recovery depends on this invariant: a write batch is written only after all earlier data, including the creation
+ * of its file, is durable.
  */
 import type { EndMark } from '../format/end-mark.js';
 import type { EndMarker } from './end-marker.js';
@@ -16,20 +16,26 @@ import type { SpareFiles } from '../space/spare-files.js';
 import { attempt } from '../fs/storage-errors.js';
 import type { Entry, GroupId, HardState, LogIndex, Term } from '../../raft/types.js';
 
-/** A batch of at least this share of `preallocateBytes` is not worth writing zeros ahead of. */
+/**
+ * Fraction of `preallocateBytes` at which a write batch is considered large. No space is preallocated after a large
+ * batch.
+ */
 const LARGE_BATCH_SHARE = 1 / 4;
 
-/** Up to this size a batch is written and synced by one call; of buffers no more than one call takes. */
+/**
+ * Maximum size of a write batch that is written and synced in one call. Its buffers must also fit in a single
+ * writev.
+ */
 const SYNCED_WRITE_BYTES_MAX = 65_536;
 const SYNCED_WRITE_BUFFERS_MAX = 512;
 
 /**
- * Unit in which the system caches files. A page of which a write covers a part is read from the disk first, behind all
- * other reads, unless it is in memory: so a write of the journal fills the last page that it touches.
+ * Page size of the operating system's page cache. A partial write to an uncached page must first read that page
+ * from disk, and would queue behind other reads. Journal writes therefore pad their last page with zeros.
  */
 const PAGE_BYTES = 4096;
 
-/** One write, checked, with the slots that want to know where their entries are. */
+/** A validated journal write. For entries, it includes the slots that receive each entry's file position. */
 export type PlannedWrite =
   | { readonly kind: 'hardState'; readonly group: GroupId; readonly state: HardState }
   | {
@@ -43,7 +49,7 @@ export type PlannedWrite =
       readonly group: GroupId;
       readonly index: LogIndex;
       readonly term: Term;
-      /** As `encodeSnapshotPayload` makes it. */
+      /** Snapshot payload produced by `encodeSnapshotPayload`. */
       readonly payload: Uint8Array;
     }
   | { readonly kind: 'dropGroup'; readonly group: GroupId };
@@ -52,23 +58,23 @@ export interface WriterOptions {
   readonly fileSystem: FileSystem;
   readonly directory: string;
   readonly incarnation: string;
-  /** A new file begins when this one has at least this many bytes. */
+  /** Size at which the journal rolls to a new file. */
   readonly fileBytes: number;
-  /** Step in which zeros are written ahead. */
+  /** Increment in which a journal file is preallocated with zeros. */
   readonly preallocateBytes: number;
-  /** Files that may be written over. */
+  /** Obsolete journal files that can be recycled. */
   readonly spares: SpareFiles;
   readonly timeWrite?: TimeWrite | undefined;
 }
 
-/** Where the journal ends. */
+/** The position at which the next write batch is appended to the journal. */
 export interface JournalEnd {
   readonly file: JournalFile;
-  /** Byte behind the last frame. */
+  /** File position after the last frame. */
   readonly position: number;
-  /** Size of the file. Between `position` and here is no frame of its present life. */
+  /** Size of the file. There are no valid frames between `position` and the end of the file. */
   readonly allocatedBytes: number;
-  /** Number of the batch to write next. */
+  /** Number of the next write batch. */
   readonly nextBatch: number;
 }
 
@@ -80,15 +86,17 @@ export class JournalWriter {
   #position: number;
   #allocatedBytes: number;
   #nextBatch: number;
-  /** The last write found room. Without, zeros are not written ahead: what is to be written may fit. */
+  /**
+   * Whether the last write had enough disk space. If not, preallocation is skipped so that the data itself may fit.
+   */
   #hadRoom = true;
   #isRollWanted = false;
-  /** Part of a batch may stand behind the last one. */
+  /** Whether a failed write may have left a partial batch after the last complete batch. */
   #isCutShort = false;
 
   /**
-   * @param files Every open file of the journal; new ones are added.
-   * @param marker Told of all that is durable.
+   * @param files All open journal files. The writer appends new files to this array.
+   * @param marker The end mark writer, which is notified of each durable write.
    */
   constructor(options: WriterOptions, files: JournalFile[], end: JournalEnd, marker: EndMarker) {
     this.#options = options;
@@ -101,15 +109,17 @@ export class JournalWriter {
   }
 
   /**
-   * Writes the frames and makes them durable. One call at a time. After a rejection for want of room the same
-   * frames may be written again, to the same place: nothing of them counts. After any other rejection, none.
+   * Writes frames and makes them durable. Calls must not overlap. If the disk is full, the same frames can be
+   * retried at the same position, because the failed attempt has no effect. After any other error, the writer must
+   * not be used.
    *
-   * @param frameCount Number of frames in `writes`; may be 0, for a new file only.
-   * @throws STORAGE_FAILED, naming file and errno.
+   * @param frameCount Number of frames in `writes`. May be 0 to only roll to a new file.
+   * @throws STORAGE_FAILED, with the file and errno.
    */
   async write(writes: readonly PlannedWrite[], frameCount: number): Promise<void> {
     try {
-      // What a write left that was cut short must be written over: a file that has a successor ends where that says.
+      // Overwrite a partial batch before rolling, because a file's frames must end where the next file's header
+      // says.
       const mayRoll = this.#isRollWanted && !this.#isCutShort;
       if (mayRoll || this.#position >= this.#options.fileBytes) await this.#roll();
       if (frameCount > 0) await this.#append(writes, frameCount);
@@ -120,7 +130,10 @@ export class JournalWriter {
     }
   }
 
-  /** The next write goes to a new file, unless nothing is in this one: then this one can be copied and removed. */
+  /**
+   * Requests a roll at the next write, so that the current file can be copied and deleted. Has no effect on an
+   * empty file.
+   */
   rollSoon(): void {
     this.#isRollWanted = this.#position > FILE_HEADER_BYTES;
   }
@@ -147,8 +160,9 @@ export class JournalWriter {
   }
 
   /**
-   * Zeros to write behind a batch that grows the file, so that the following syncs need not make a new
-   * size durable. None behind a large batch: it pays little for the size, and would write twice.
+   * Returns how many zero bytes to preallocate after a write batch that extends the file, so that later fsyncs do
+   * not have to update the file size. Returns 0 for a large batch, for which the size update is relatively cheap
+   * and preallocation would double the bytes written.
    */
   #zerosAhead(start: number, end: number): number {
     const { fileBytes, preallocateBytes } = this.#options;
@@ -190,8 +204,11 @@ export class JournalWriter {
 }
 
 /**
- * A small batch in one call, which saves a turn of a thread; a large one is quicker in two. A disk that was full
- * during the one call may be written to again, as all of the batch is; after a sync that failed nobody may (B10).
+ * Writes a batch and makes it durable. A small batch uses one synced write, which saves a thread pool round trip. A
+ * large batch is faster with a separate write and fdatasync.
+ *
+ * A synced write that fails on a full disk can be retried, because the retry rewrites the whole batch. A failed
+ * fdatasync must never be retried (B10).
  */
 async function writeDurably(
   { path, storage }: JournalFile,

@@ -1,9 +1,10 @@
 /**
- * The journal: one append-only sequence of files, shared by all groups of a broker, that holds what the
- * broker must not forget: terms, votes and entries, in the order in which they were submitted.
+ * The journal is the write-ahead log that all Raft groups on a broker share. It is an append-only sequence of files
+ * that stores terms, votes and entries in submission order.
  *
- * Group commit: one write and fdatasync is under way; all that is submitted meanwhile rides on the next.
- * After a crash the journal holds a prefix of what was submitted, and all that was reported durable.
+ * The journal uses group commit. One write and fdatasync is in progress at a time, and all submissions that arrive
+ * meanwhile form the next write batch. After a crash, the journal contains a prefix of the submissions that
+ * includes everything reported as durable.
  */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { invariant } from '../../base/invariant.js';
@@ -23,7 +24,7 @@ import { JournalWriter, type PlannedWrite } from './journal-writer.js';
 import { PayloadCache } from '../raft-log/payload-cache.js';
 import { RoomWait } from '../space/room-wait.js';
 import { SampleCache } from '../segments/sample-cache.js';
-import { Sealer } from './sealer.js';
+import { Sealer, type SealerOptions } from './sealer.js';
 import { SegmentKeeper } from '../segments/segment-keeper.js';
 import { attempt } from '../fs/storage-errors.js';
 import { type CostedWrite, SubmittedGroup } from './submitted-group.js';
@@ -34,17 +35,21 @@ const MEBIBYTE = 1024 * 1024;
 const DEFAULT_CHECKPOINT_FILES = 2;
 const DEFAULT_CACHE_BYTES = 64 * MEBIBYTE;
 const DEFAULT_PENDING_BYTES_MAX = 512 * MEBIBYTE;
-/** A batch takes submissions up to here, and always one. */
+/** Maximum size of a write batch. A batch always contains at least one submission, even if that is larger. */
 const BATCH_BYTES_MAX = 16 * MEBIBYTE;
 
-/** One thing to be remembered. The journal keeps references: nothing in it may change afterwards. */
+/**
+ * One update to persist in the journal. The journal does not copy it, so it must not be modified after submission.
+ */
 export type JournalWrite =
   | { readonly kind: 'hardState'; readonly group: GroupId; readonly state: HardState }
-  /** Contiguous; replaces what the group has from `entries[0].index` on. */
+  /** Contiguous entries, which replace any entries of the group at or after `entries[0].index`. */
   | { readonly kind: 'entries'; readonly group: GroupId; readonly entries: readonly Entry[] }
-  /** What the group's log begins with from now on; `GroupLog.install` says which entries it leaves. */
+  /**
+   * A snapshot that becomes the start of the group's log. See `GroupLog.install` for which entries are retained.
+   */
   | { readonly kind: 'snapshot'; readonly group: GroupId; readonly snapshot: Snapshot }
-  /** Forgets the group. */
+  /** Deletes the Raft group and all its data. */
   | { readonly kind: 'dropGroup'; readonly group: GroupId };
 
 interface Submission {
@@ -68,13 +73,16 @@ export class Journal {
   readonly #groups = new Map<GroupId, SubmittedGroup>();
   #listener: JournalListener | undefined;
   #queue: Submission[] = [];
-  /** Bytes in the queue and in the write under way. */
+  /** Bytes in the queue and in the write in progress. */
   #pendingBytes = 0;
   #submittedSequence = 0;
   #durableSequence = 0;
-  /** The write loop, while it runs. */
+  /** Promise of the write loop, or undefined if the loop is idle. */
   #writing: Promise<void> | undefined;
-  /** Once set, it stays: a retried fsync reports success for pages that the kernel has dropped (B10). */
+  /**
+   * The fatal error, which is never cleared. A retried fsync can report success for pages that the kernel dropped
+   * (B10).
+   */
   #failure: BellwetherError | undefined;
   #closed = false;
 
@@ -96,7 +104,13 @@ export class Journal {
     }
     const checkpointFiles = options.checkpointFiles ?? DEFAULT_CHECKPOINT_FILES;
     this.#keeper = new SegmentKeeper(opened.copier);
-    const sealing = { ...opened.place, checkpointFiles, ballast, spares, keeper: this.#keeper };
+    const sealing: SealerOptions = {
+      ...opened.place,
+      checkpointFiles,
+      ballast,
+      spares,
+      keeper: this.#keeper,
+    };
     this.#sealer = new Sealer(sealing, opened.copier, files, {
       copied: (sequence, copied) => {
         for (const { group, log } of copied) this.#groups.get(group)?.log.moveToSegments(sequence, log);
@@ -118,12 +132,13 @@ export class Journal {
   }
 
   /**
-   * Opens the journal, or begins one, and recovers what it holds. All that is recovered is durable.
+   * Opens and recovers the journal, or creates an empty one. All recovered data is durable when this method
+   * resolves.
    *
-   * @throws DATA_DIRECTORY_UNUSABLE when the folder cannot be written, or holds a form that this release does not know;
-   * nothing in it has been changed then.
-   * @throws STORAGE_CORRUPT, naming file and position, when synced bytes are damaged or missing.
-   * @throws STORAGE_FAILED, naming file and errno.
+   * @throws DATA_DIRECTORY_UNUSABLE if the directory is not writable or contains an unsupported format. Nothing has
+   * been modified in that case.
+   * @throws STORAGE_CORRUPT, with the file and position, if fsynced data is corrupt or missing.
+   * @throws STORAGE_FAILED, with the file and errno.
    */
   static async open(
     options: JournalOptions,
@@ -151,63 +166,63 @@ export class Journal {
     return { journal, groups: opened.groups };
   }
 
-  /** Highest sequence number up to which everything is on disk; 0 before the first. */
+  /** Highest sequence number up to which all submissions are durable. Initially 0. */
   get durableSequence(): number {
     return this.#durableSequence;
   }
 
-  /** Bytes submitted and not durable yet. */
+  /** Bytes that are submitted but not yet durable. */
   get pendingBytes(): number {
     return this.#pendingBytes;
   }
 
-  /** True while what was submitted finds no room on the disk, and then until `tight` is called. */
+  /** Whether a write is waiting for disk space, or has had to wait since the last call of `reportFreeSpace`. */
   get isFull(): boolean {
     return this.#room.isFull;
   }
 
-  /** Bytes that the ballast lacks. */
+  /** Number of bytes by which the ballast file is below its full size. */
   get ballastMissing(): number {
     return this.#ballast.missingBytes;
   }
 
-  /** Bytes of segments that others took the place of, and that leave the disk with the next checkpoint. */
+  /** Total size of replaced segments, which are deleted after the next checkpoint. */
   get replacedBytes(): number {
     return this.#keeper.replacedBytes;
   }
 
-  /** Why the journal stopped, if it did. */
+  /** The fatal error that stopped the journal, if any. */
   get failure(): BellwetherError | undefined {
     return this.#failure;
   }
 
-  /** Sets the listener; once. */
+  /** Registers the listener. Can be called only once. */
   listen(listener: JournalListener): void {
-    invariant(this.#listener === undefined, 'a journal has one listener');
+    invariant(this.#listener === undefined, 'a journal must have only one listener');
     this.#listener = listener;
   }
 
-  /** The empty log of a group that the journal does not hold yet. Writes nothing. */
+  /** Creates an empty log for a Raft group that is not yet in the journal. Does not write to disk. */
   createGroupLog(group: GroupId): GroupLog {
-    invariant(!this.#groups.has(group), 'a group has one log', { group });
+    invariant(!this.#groups.has(group), 'a Raft group must have only one log', { group });
     const log = new GroupLog(group, this.#context);
     this.#groups.set(group, new SubmittedGroup(log, INITIAL_HARD_STATE));
     return log;
   }
 
   /**
-   * Queues writes, in order, behind all that was submitted before. A group's term goes before the
-   * entries and the snapshot of that term. Entries are appended to the group's log first, and snapshots
-   * installed in it, in the order in which they are submitted.
+   * Queues writes after all earlier submissions. A group's term must be submitted before any entries or snapshot of
+   * that term. Entries and snapshots must first be added to the group's `GroupLog`, in the order in which they are
+   * submitted.
    *
-   * Callers bound what they submit ahead of `onDurable`; beyond `pendingBytesMax` it is a defect.
+   * Callers must limit the bytes that are not yet durable. Exceeding `pendingBytesMax` is an invariant violation.
    *
-   * @returns Sequence number of this submission, from 1, one higher each time.
-   * @throws The error of `onFailed`, once the journal has stopped.
+   * @returns The sequence number of the submission. Sequence numbers start at 1 and are consecutive.
+   * @throws The error passed to `onFailed`, if the journal has failed.
    */
   submit(writes: readonly JournalWrite[]): number {
     if (this.#failure !== undefined) throw this.#failure;
-    invariant(!this.#closed, 'nothing is submitted to a closed journal');
+    invariant(!this.#closed, 'writes must not be submitted to a closed journal');
     const planned: PlannedWrite[] = [];
     let bytes = 0;
     let frameCount = 0;
@@ -218,10 +233,14 @@ export class Journal {
       frameCount += costed.frameCount;
     }
     this.#pendingBytes += bytes;
-    invariant(this.#pendingBytes <= this.#pendingBytesMax, 'callers bound what is pending in the journal', {
-      pendingBytes: this.#pendingBytes,
-      pendingBytesMax: this.#pendingBytesMax,
-    });
+    invariant(
+      this.#pendingBytes <= this.#pendingBytesMax,
+      'pending journal bytes must not exceed the limit',
+      {
+        pendingBytes: this.#pendingBytes,
+        pendingBytesMax: this.#pendingBytesMax,
+      },
+    );
     this.#submittedSequence += 1;
     this.#queue.push({ sequence: this.#submittedSequence, writes: planned, bytes, frameCount });
     this.#writing ??= this.#writeQueue();
@@ -229,15 +248,17 @@ export class Journal {
   }
 
   /**
-   * Says how many bytes of the disk are free while they are few; undefined while they are many. The less there is,
-   * the sooner the journal lets go of files.
+   * Reports the free disk space in bytes if it is low, or undefined if it is sufficient. The journal deletes
+   * obsolete files sooner when space is low.
    */
   tight(freeBytes: number | undefined): void {
     this.#room.looked();
     this.#sealer.tight(freeBytes);
   }
 
-  /** Takes a little more of the disk for when it is full, up to a bound. For while there is plenty. */
+  /**
+   * Grows the ballast file by one step, up to its full size. Call this only when there is enough free disk space.
+   */
   stockUp(): void {
     if (this.#failure !== undefined || this.#closed) return;
     this.#ballast.grow().catch((error: unknown) => {
@@ -247,8 +268,8 @@ export class Journal {
   }
 
   /**
-   * Begins a new file, so that the one before is copied, and what deletions in it have made needless is removed.
-   * For a disk that is nearly full.
+   * Rolls to a new journal file so that the current file can be copied into segments and the space of deleted
+   * records reclaimed. Use this when the disk is nearly full.
    */
   makeRoom(): void {
     if (this.#failure !== undefined || this.#closed) return;
@@ -256,9 +277,12 @@ export class Journal {
     this.submit([]);
   }
 
-  /** Writes what was submitted, as far as there is room, then closes the files. Nothing may be submitted or read afterwards. */
+  /**
+   * Flushes pending submissions if disk space allows, then closes the files. No writes or reads are allowed
+   * afterwards.
+   */
   async close(): Promise<void> {
-    invariant(!this.#closed, 'a journal is closed once');
+    invariant(!this.#closed, 'a journal must be closed only once');
     this.#closed = true;
     await this.#writing;
     await this.#keeper.ended();
@@ -270,7 +294,7 @@ export class Journal {
 
   #plan(write: JournalWrite): CostedWrite {
     const group = this.#groups.get(write.group);
-    invariant(group !== undefined, 'a group has a log before anything is submitted for it', {
+    invariant(group !== undefined, 'a Raft group must have a log before writes are submitted', {
       group: write.group,
     });
     if (write.kind === 'hardState') return group.planHardState(write.state);
@@ -281,9 +305,9 @@ export class Journal {
     return { write, bytes: FRAME_HEADER_BYTES, frameCount: 1 };
   }
 
-  /** The one place that writes: batch after batch, until nothing is queued or the disk fails. */
+  /** Runs the journal's only write loop, which writes batches until the queue is empty or the disk fails. */
   async #writeQueue(): Promise<void> {
-    // What is submitted in the same turn of the event loop goes into the first batch too.
+    // Yield once so that other submissions from the same event loop iteration join the first write batch.
     await Promise.resolve();
     while (this.#queue.length > 0 && this.#failure === undefined) {
       const batch = this.#takeBatch();
@@ -330,7 +354,10 @@ export class Journal {
     this.#sealer.look();
   }
 
-  /** The listener is told in a turn of its own: a read that fails is in the middle of its caller's work. */
+  /**
+   * Stops the journal after a fatal error. The listener is notified in a microtask, because a failed read calls
+   * this method in the middle of its caller's work.
+   */
   #fail(error: BellwetherError): void {
     if (this.#failure !== undefined) return;
     this.#failure = error;

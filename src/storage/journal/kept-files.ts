@@ -1,20 +1,26 @@
 /**
- * Which groups keep a full file of the journal as a segment of theirs, instead of a copy of their entries: under load a record
- * is written once then, not twice.
+ * Selects the Raft groups that hard-link a full journal file as a segment instead of copying their entries. Under
+ * load, records are then written once instead of twice.
  *
- * The file stays until the last of them has deleted its part. So each must have a good part of it: what a file holds besides is
- * dead, and takes room for as long.
+ * A linked file stays on disk until every group that links it has deleted its segment, and the rest of the file is
+ * wasted space until then. Each group must therefore own a large part of the file.
  */
 import type { GroupLog } from '../raft-log/group-log.js';
 import { FILE_HEADER_BYTES, type JournalFile } from '../format/journal-file.js';
 import type { JournalListener } from './journal-options.js';
 import type { GroupId } from '../../raft/types.js';
 
-/** Of the frames in a file. So the room that a partition takes is at most four times what it holds. */
+/**
+ * Minimum fraction of a journal file that a group must own to link it. This limits space amplification to a factor
+ * of 4.
+ */
 const SHARE_MIN = 0.25;
-/** On average: the index has a sample, of 26 bytes, of each entry that others stand before. */
+/**
+ * Minimum average entry size for linking. Each entry that follows another group's frame needs a 26-byte index
+ * entry.
+ */
 const ENTRY_BYTES_MIN = 256;
-/** A segment may get this much longer than its group asks for. */
+/** Maximum factor by which a linked segment may exceed the group's configured segment size. */
 const OVERSHOOT_MAX = 2;
 const DEFAULT_SEGMENT_BYTES = 67_108_864;
 

@@ -1,9 +1,9 @@
 /**
- * Works behind the journal: copies sealed files into segments, or makes segments of them, and once in a while makes them durable, writes
- * a checkpoint and removes the files that it stands for.
+ * Background task that copies or hard-links full journal files into segments. Periodically it fsyncs the segments,
+ * writes a checkpoint and deletes the journal files that the checkpoint covers.
  *
- * It reads and writes one thing at a time, small ones, and waits for each: so it takes the disk no more than
- * one call, and the event loop no more than a slice, from those who wait for an acknowledgement.
+ * The sealer runs one small I/O operation at a time. It therefore delays pending acknowledgements by at most one
+ * disk operation and a short slice of the event loop.
  */
 import type { Ballast } from '../space/ballast.js';
 import { type CheckpointPlace, writeCheckpoint } from '../segments/checkpoint.js';
@@ -26,24 +26,32 @@ import { BellwetherError } from '../../errors/bellwether-error.js';
 import { invariant } from '../../base/invariant.js';
 import { asGroupId, type GroupId } from '../../raft/types.js';
 
-/** What is read at a time. */
+/** Size of each read from a journal file. */
 const WINDOW_BYTES = 1_048_576;
-/** The same where at least this much of a frame was just passed over, as the file stays: the next is probably as large. */
+/**
+ * Read size after skipping at least `SKIPPED_BYTES_MIN` of a frame in a hard-linked file. The next frame is
+ * probably large too, and only its headers are needed.
+ */
 const PASSING_WINDOW_BYTES = 4_096;
 const PASSED_BYTES_MIN = 65_536;
-/** Frames sorted in one turn of the event loop: a few ms. */
+/** Maximum number of frames processed in one event loop iteration, which takes a few milliseconds. */
 const TURN_FRAMES_MAX = 1_024;
-/** Full files that wait to be copied before the journal's writes have to keep the copier's pace. */
+/**
+ * Maximum number of full journal files waiting to be copied before journal writes are throttled to the copy rate.
+ */
 const BACKLOG_FILES_MAX = 4;
-/** What is sorted before it is written: more makes fewer, larger writes when there are many groups. */
+/**
+ * Bytes buffered before they are written to segments. A larger buffer gives fewer, larger writes with many Raft
+ * groups.
+ */
 const BUFFERED_BYTES_MAX = 8_388_608;
-/** With this much in segments that were replaced, one more file of the journal is enough for a checkpoint. */
+/** Total size of replaced segments at which a checkpoint is written after only one copied journal file. */
 const REPLACED_BYTES_MAX = 67_108_864;
-/** Writes of the journal between two attempts while the disk is full. */
+/** Number of journal writes between copy attempts while the disk is full. */
 const RETRY_AFTER_WRITES = 64;
 
 export interface SealerOptions extends CheckpointPlace {
-  /** Files copied before the next checkpoint; a restart reads these again. */
+  /** Number of journal files copied between checkpoints. A restart replays these files. */
   readonly checkpointFiles: number;
   readonly ballast: Ballast;
   readonly spares: SpareFiles;
@@ -51,15 +59,17 @@ export interface SealerOptions extends CheckpointPlace {
 }
 
 export interface SealerEvents {
-  /** What these groups have in journal files up to `sequence` stands in segments now. */
+  /** Called when the entries of `groups` in journal files up to `sequence` have been stored in segments. */
   copied(sequence: number, groups: Iterable<StoredGroup>): void;
-  /** Bytes of entries in this file that are in logs still, and nowhere else on the disk; without those of some groups. */
+  /**
+   * Returns the payload bytes of live entries that are stored only in `file`, excluding the groups in `without`.
+   */
   wantedBytes(file: JournalFile, without: ReadonlySet<GroupId>): number;
-  /** The groups that have enough of a file for it to stay as a segment of theirs. */
+  /** Returns the Raft groups that own enough of a journal file to hard-link it as a segment. */
   keeping(file: JournalFile): ReadonlySet<GroupId>;
-  /** What the state machine of a group has come to; undefined when that is not known now. */
+  /** Returns the state of a Raft group's state machine, or undefined if it is currently unavailable. */
   machineState(group: GroupId): MachineState | undefined;
-  /** The disk can no longer be trusted. */
+  /** Called after a fatal storage error. */
   failed(error: BellwetherError): void;
 }
 
@@ -68,23 +78,26 @@ export class Sealer {
   readonly #copier: SegmentCopier;
   readonly #events: SealerEvents;
   readonly #room: CopyRoom;
-  /** Open files of the journal, oldest first; the last one is being written. */
+  /** Open journal files, oldest first. The last one is the active file. */
   readonly #files: JournalFile[];
-  /** Next file to copy, and how far it is. */
+  /** Sequence number of the next journal file to copy. `#position` is the progress within that file. */
   #sequence: number;
   #position = FILE_HEADER_BYTES;
-  /** Where the last file that was copied ended. */
+  /** End position of the most recently copied journal file. */
   #lastSeal: Seal | undefined;
   #copiedFiles = 0;
-  /** The groups that keep the next file. */
+  /** The Raft groups that hard-link the next journal file, cached with that file's sequence number. */
   #keeping: { readonly sequence: number; readonly groups: ReadonlySet<GroupId> } | undefined;
-  /** Of the frames copied from that file. A group may have been dropped, and another begun under its number. */
+  /**
+   * IDs of the Raft groups seen in the file being copied. IDs are stored because a group can be dropped and
+   * recreated.
+   */
   #touched = new Set<GroupId>();
   #running: Promise<void> | undefined;
   #waitWrites = 0;
   #stopped = false;
   #isCopying = false;
-  /** A write of the journal that waits until this many more bytes are copied. */
+  /** The throttled journal write, which resumes after `bytesLeft` more bytes have been copied. */
   #paced: { bytesLeft: number; resume(): void } | undefined;
 
   constructor(options: SealerOptions, copier: SegmentCopier, files: JournalFile[], events: SealerEvents) {
@@ -96,18 +109,19 @@ export class Sealer {
     this.#sequence = files[0]?.sequence ?? 1;
   }
 
-  /** Goes to work if there is anything to do. To be called after each write of the journal. */
+  /** Starts copying or checkpointing if there is pending work. Call this after each journal write. */
   look(): void {
     if (this.#waitWrites > 0) this.#waitWrites -= 1;
-    // While room is short every look costs more, and `tight` is called often enough.
+    // When disk space is low, each check is more expensive, and `reportFreeSpace` starts the work often enough.
     if (this.#waitWrites > 0 || this.#room.isTight) return;
     if (this.#next !== undefined || this.#isDue) this.#begin();
   }
 
   /**
-   * Says how much room the disk has while that is not plenty; undefined while it is. Segments that nobody will read
-   * again are emptied then, each file that was copied is removed at once, and none is copied that might take the last
-   * of the room. To be called again and again.
+   * Reports the free disk space in bytes if it is low, or undefined if it is sufficient. Call this periodically.
+   *
+   * While space is low, the sealer truncates superseded segments, deletes each journal file immediately after
+   * copying it, and postpones copies that could fill the disk.
    */
   tight(freeBytes: number | undefined): void {
     this.#room.tell(freeBytes);
@@ -124,9 +138,9 @@ export class Sealer {
   }
 
   /**
-   * To be awaited before a write of `bytes`: resolves at once, unless too many files wait to be copied,
-   * and then when as many bytes have been copied. So the tail that a restart must read stays bounded. Nobody
-   * waits while a checkpoint is made, or while the disk has no room for segments.
+   * Applies backpressure before a journal write of `bytes`. If too many files are waiting to be copied, resolves
+   * only after the same number of bytes has been copied. This bounds the amount of data that a restart must replay.
+   * Writes are not throttled during a checkpoint, or while the disk has no space for segments.
    */
   async pace(bytes: number): Promise<void> {
     const backlog = (this.#files.at(-1)?.sequence ?? 0) - this.#sequence;
@@ -141,7 +155,7 @@ export class Sealer {
     this.#paced = undefined;
   }
 
-  /** Resolves once nothing is under way. */
+  /** Stops the sealer and waits for the work in progress to complete. */
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#letGo();
@@ -158,7 +172,10 @@ export class Sealer {
     return file?.seal === undefined || this.#stopped ? undefined : { file, seal: file.seal };
   }
 
-  /** What the copy of the next file, if there is one, takes; or, at no cost, what it takes at most. */
+  /**
+   * Returns the disk space needed to copy the next journal file, if any. If `isEstimate` is true, returns a cheap
+   * upper bound.
+   */
   #wantedBytes(isEstimate: boolean): number {
     const next = this.#next;
     if (next === undefined) return 0;
@@ -176,7 +193,10 @@ export class Sealer {
     return this.#keeping.groups;
   }
 
-  /** The next file, unless the disk has no room for its copy. */
+  /**
+   * Returns the next journal file to copy, or undefined if there is none or the disk has too little space for the
+   * copy.
+   */
   #copyable(lentBytes: number): { readonly file: JournalFile; readonly seal: Seal } | undefined {
     const hasRoom = this.#room.allows((isEstimate) => this.#wantedBytes(isEstimate), lentBytes);
     return hasRoom ? this.#next : undefined;
@@ -189,7 +209,7 @@ export class Sealer {
       const wantedBytes = isHeldUp ? this.#wantedBytes(false) : undefined;
       const lentBytes = await this.#room.lend(wantedBytes, !hadRoom && this.#isDue);
       if (lentBytes > 0) hadRoom = await this.#hadRoom(lentBytes);
-      // Nothing is lost: it is all in the journal still.
+      // No data is lost, because the entries are still in the journal. Retry later.
       if (!hadRoom) this.#waitWrites = RETRY_AFTER_WRITES;
     } catch (error) {
       if (!(error instanceof BellwetherError)) throw error;
@@ -200,7 +220,7 @@ export class Sealer {
     }
   }
 
-  /** Works while there is something to do. False when the disk has no room for it. */
+  /** Runs all pending work. Returns false if the disk ran out of space. */
   async #hadRoom(lentBytes: number): Promise<boolean> {
     try {
       await this.#workWhile(lentBytes);
@@ -239,8 +259,7 @@ export class Sealer {
       const window = Buffer.allocUnsafeSlow(Math.min(wanted, seal.end - this.#position));
       const { path } = file;
       const count = await attempt('read', path, () => readJournalFile(file, window, this.#position));
-      if (count < window.length)
-        throw storageCorrupt(path, this.#position + count, 'the file ends too early');
+      if (count < window.length) throw storageCorrupt(path, this.#position + count, 'unexpected end of file');
       wanted = await this.#sort(file, window, seal);
     }
     await this.#copier.flush();
@@ -256,7 +275,10 @@ export class Sealer {
     this.#copiedFiles += 1;
   }
 
-  /** Takes the whole frames of a window. Returns how much to read next, for one that the window cuts. */
+  /**
+   * Passes the complete frames in a read buffer to the copier. Returns the size of the next read, which is large
+   * enough for a frame that the buffer contains only partly.
+   */
   async #sort(file: JournalFile, window: Buffer, seal: Seal): Promise<number> {
     let at = 0;
     for (;;) {
@@ -268,14 +290,14 @@ export class Sealer {
         const isPassing = at >= window.length + PASSED_BYTES_MIN;
         return Math.max(isPassing ? PASSING_WINDOW_BYTES : WINDOW_BYTES, taken.nextFrameBytes);
       }
-      // Others have their turn.
+      // The fstat call yields to the event loop so that other work can run.
       await attempt('fstat', file.path, () => file.storage.size());
     }
   }
 
   /**
-   * Takes frames from byte `start` of the window on, which is at the present position in the file. Ends behind the window
-   * where the rest of the last frame is needed by nobody.
+   * Passes frames to the copier, starting at position `start` of the read buffer, which corresponds to the current
+   * file position. The returned end is beyond the buffer if the rest of the last frame does not need to be read.
    */
   #take(
     file: JournalFile,
@@ -295,7 +317,7 @@ export class Sealer {
       const needed = isFrame ? this.#copier.neededBytes(header) : 0;
       if (isFrame && needed > here && size <= left) return { end: at, nextFrameBytes: needed };
       if (!isFrame || needed > here || !this.#copier.take(window, at, header, position)) {
-        throw storageCorrupt(file.path, position, 'bad frame');
+        throw storageCorrupt(file.path, position, 'invalid frame');
       }
       this.#touched.add(asGroupId(header.group));
       at += size;
@@ -314,7 +336,7 @@ export class Sealer {
     this.#letGo();
     const { fileSystem } = this.#options;
     const copier = this.#copier;
-    invariant(this.#lastSeal !== undefined, 'a checkpoint follows a copied file');
+    invariant(this.#lastSeal !== undefined, 'a checkpoint must follow a copied journal file');
     await this.#syncSegments();
     for (const group of copier.groups.values()) {
       group.machine = this.#events.machineState(group.group) ?? group.machine;

@@ -1,6 +1,6 @@
 /**
- * What has been submitted to the journal for one group, and the rules that every further write of the
- * group must keep, so that any prefix of the journal is a state that the group was in.
+ * Tracks the state that one Raft group has submitted to the journal and validates each further write. The checks
+ * ensure that every prefix of the journal represents a state that the group actually had.
  */
 import { frameBytes } from '../format/journal-frame.js';
 import { hardStateFrameBytes } from '../format/frame-batch.js';
@@ -11,10 +11,10 @@ import { invariant } from '../../base/invariant.js';
 import type { Snapshot } from '../../raft/log.js';
 import { asLogIndex, type Entry, type HardState, type LogIndex } from '../../raft/types.js';
 
-/** A write with its cost. */
+/** A validated journal write with its size and frame count. */
 export interface CostedWrite {
   readonly write: PlannedWrite;
-  /** Bytes in the journal. */
+  /** Size of the write's frames in bytes. */
   readonly bytes: number;
   readonly frameCount: number;
 }
@@ -24,7 +24,7 @@ export class SubmittedGroup {
   #state: HardState;
   #lastIndex: LogIndex;
 
-  /** @param state What the journal holds for the group, as does `log`. */
+  /** @param state The group's hard state in the journal. `log` must also match the journal's contents. */
   constructor(log: GroupLog, state: HardState) {
     this.log = log;
     this.#state = state;
@@ -32,16 +32,16 @@ export class SubmittedGroup {
   }
 
   /**
-   * Term and vote never go back (I13), nor does the commit hint. It is lowered to the last entry submitted
-   * before, so that it never points beyond a log whose tail was torn.
+   * Validates a hard state write. The term, vote and commit index never move backward (I13). The stored commit
+   * index is capped at the last submitted entry, so it never points beyond the end of the log after a torn write.
    */
   planHardState(state: HardState): CostedWrite {
     const { term, votedFor } = this.#state;
     const group = this.log.group;
-    invariant(state.term >= term, 'a term never falls', { group, from: term, to: state.term });
+    invariant(state.term >= term, 'the term must not decrease', { group, from: term, to: state.term });
     invariant(
       state.term > term || votedFor === undefined || state.votedFor === votedFor,
-      'a vote is never changed within a term',
+      'the vote must not change within a term',
       { group, term },
     );
     const hint = Math.min(state.commit, this.#lastIndex);
@@ -54,16 +54,23 @@ export class SubmittedGroup {
     };
   }
 
-  /** The term of an entry is in the journal before the entry, and nothing committed is replaced (I7). */
+  /**
+   * Validates a write of entries. Their term must already be submitted, and they must not overwrite committed
+   * entries (I7).
+   */
   planEntries(entries: readonly Entry[]): CostedWrite {
     const group = this.log.group;
     const slots = this.log.takeUnsubmitted(entries);
     let bytes = 0;
     for (const { index, term, payload } of entries) {
       const contiguous = index === this.#lastIndex + 1 || (bytes === 0 && index <= this.#lastIndex);
-      invariant(contiguous, 'entries are submitted without gaps', { group, index, last: this.#lastIndex });
-      invariant(index > this.#state.commit, 'a committed entry is never replaced', { group, index });
-      invariant(term <= this.#state.term, 'a term is submitted before its entries', { group, index, term });
+      invariant(contiguous, 'submitted entries must be contiguous', { group, index, last: this.#lastIndex });
+      invariant(index > this.#state.commit, 'a committed entry must not be overwritten', { group, index });
+      invariant(term <= this.#state.term, 'a term must be submitted before its entries', {
+        group,
+        index,
+        term,
+      });
       this.#lastIndex = index;
       bytes += frameBytes(payload.length);
     }
@@ -71,16 +78,20 @@ export class SubmittedGroup {
   }
 
   /**
-   * A snapshot stands for committed entries, so the commit hint is at least its index, and when it takes
-   * the place of the whole log, nothing that was committed is in there behind it (I7).
+   * Validates a snapshot write. A snapshot covers committed entries, so the stored commit index is raised to the
+   * snapshot index. A snapshot that replaces the whole log must be beyond the current commit index (I7).
    */
   planSnapshot(snapshot: Snapshot): CostedWrite {
     const { group } = this.log;
     const { index, term } = snapshot;
     const replacesLog = this.log.takeUnsubmittedSnapshot(snapshot);
-    invariant(term <= this.#state.term, 'a term is submitted before its snapshot', { group, index, term });
+    invariant(term <= this.#state.term, 'a term must be submitted before its snapshot', {
+      group,
+      index,
+      term,
+    });
     if (replacesLog) {
-      invariant(index > this.#state.commit, 'a committed entry is never replaced', { group, index });
+      invariant(index > this.#state.commit, 'a committed entry must not be overwritten', { group, index });
       this.#lastIndex = index;
     }
     const { commit } = this.#state;

@@ -1,4 +1,4 @@
-/** Reads the entries of one group that are not in memory, from segments and from the journal. */
+/** Reads a Raft group's uncached entries from segments and journal files. */
 import { type ColdRun, decodeColdRun, planColdRuns } from './cold-read.js';
 import type { EntrySlot } from './entry-slot.js';
 import { type FileSystem, readFullySync } from '../fs/file-system.js';
@@ -12,7 +12,7 @@ import { invariant, InvariantError } from '../../base/invariant.js';
 import type { Entry, GroupId, LogIndex } from '../../raft/types.js';
 import { DamagedSegmentError } from '../format/damaged-segment-error.js';
 
-/** What is needed to read segments, and to replace them. */
+/** The dependencies needed to read and replace segments. */
 export interface SegmentAccess {
   readonly fileSystem: FileSystem;
   readonly samples: SampleCache;
@@ -23,13 +23,17 @@ export class ColdEntries {
   readonly #group: GroupId;
   readonly #onReadFailed: (error: BellwetherError) => void;
 
-  /** @param onReadFailed Told of a read that failed or came back damaged. */
+  /** @param onReadFailed Called when a read fails or returns corrupt journal data. */
   constructor(group: GroupId, onReadFailed: (error: BellwetherError) => void) {
     this.#group = group;
     this.#onReadFailed = onReadFailed;
   }
 
-  /** The entries of slots, the first of which is at `from`. Blocks. @throws STORAGE_FAILED, STORAGE_CORRUPT */
+  /**
+   * Synchronously reads the entries for `slots`, the first of which has log index `from`.
+   *
+   * @throws STORAGE_FAILED or STORAGE_CORRUPT
+   */
   slotsSync(slots: readonly EntrySlot[], from: LogIndex): Entry[] {
     const found = slots.map((slot) => slot.entry);
     for (const run of planColdRuns(slots, found)) {
@@ -44,7 +48,7 @@ export class ColdEntries {
     return complete(found);
   }
 
-  /** As `slotsSync`, without blocking. The files stay open meanwhile. */
+  /** Asynchronous version of `slotsSync`. The journal files stay open until the reads complete. */
   async slots(slots: readonly EntrySlot[], from: LogIndex): Promise<Entry[]> {
     const found = slots.map((slot) => slot.entry);
     const runs = planColdRuns(slots, found);
@@ -61,7 +65,11 @@ export class ColdEntries {
     return complete(found);
   }
 
-  /** What a reading of segments comes to. Blocks. @throws STORAGE_FAILED, STORAGE_CORRUPT */
+  /**
+   * Synchronously runs a segment read and returns its result.
+   *
+   * @throws STORAGE_FAILED or STORAGE_CORRUPT
+   */
   segmentsSync<T>({ fileSystem }: SegmentAccess, reading: Reading<T>): T {
     const read = ({ path, position, bytes }: SegmentRequest): Buffer => {
       const into = Buffer.allocUnsafeSlow(bytes);
@@ -80,7 +88,7 @@ export class ColdEntries {
     }
   }
 
-  /** As `segmentsSync`, without blocking; undefined when the segment went meanwhile. */
+  /** Asynchronous version of `segmentsSync`. Returns undefined if the segment was deleted during the read. */
   async segments<T>({ fileSystem }: SegmentAccess, reading: Reading<T>): Promise<T | undefined> {
     let request: SegmentRequest | undefined;
     try {
@@ -99,13 +107,15 @@ export class ColdEntries {
     }
   }
 
-  /** Damage, and a stretch that the disk cannot read, concern the segment alone. */
+  /**
+   * Classifies a segment read error. Corruption and EIO affect only the segment. Other I/O errors stop the journal.
+   */
   #segmentFailed(request: SegmentRequest | undefined, error: unknown): Error {
     if (error instanceof DamagedSegmentError) return error;
     if (request === undefined || errnoOf(error) !== 'EIO')
       return this.#readFailed(request?.path ?? '', error);
     const { path, segment, place } = request;
-    return new DamagedSegmentError(path, 'the disk cannot read it', segment, place);
+    return new DamagedSegmentError(path, 'disk read error', segment, place);
   }
 
   #readFailed(path: string, error: unknown): Error {
@@ -124,7 +134,7 @@ function fill(found: (Entry | undefined)[], run: ColdRun, entries: readonly Entr
 
 function complete(found: readonly (Entry | undefined)[]): Entry[] {
   return found.map((entry) => {
-    invariant(entry !== undefined, 'every entry was found in memory or read');
+    invariant(entry !== undefined, 'every entry must be cached or read from disk');
     return entry;
   });
 }

@@ -1,4 +1,7 @@
-/** Reads entries that are no longer in memory back from the journal: neighbours in one read, each checked. */
+/**
+ * Reads evicted entries back from the journal. Nearby frames are combined into one read, and every frame is
+ * validated.
+ */
 import type { EntrySlot } from './entry-slot.js';
 import {
   checkedPayload,
@@ -12,23 +15,23 @@ import { storageCorrupt } from '../fs/storage-errors.js';
 import { asLogIndex, type Entry, type GroupId, type LogIndex } from '../../raft/types.js';
 import { invariant } from '../../base/invariant.js';
 
-/** One read spans at most this much, unless a single frame is larger. */
+/** Maximum size of one read, unless a single frame is larger. */
 const RUN_BYTES_MAX = 1024 * 1024;
-/** Frames of other groups between two of this one that are read along rather than skipped. */
+/** Maximum gap of other groups' frames that a read includes. A larger gap starts a separate read. */
 const GAP_BYTES_MAX = 4096;
 
-/** Entries whose frames are read together. */
+/** A range of a journal file that is fetched with one read and contains consecutive entries. */
 export interface ColdRun {
   readonly file: JournalFile;
-  /** Byte in `file`. */
+  /** Start position in `file`. */
   readonly position: number;
   readonly bytes: number;
-  /** The entries are `slots[from..to)` of the slots planned. */
+  /** Index of the first slot in the run. The run covers the slots in [from, to). */
   readonly from: number;
   readonly to: number;
 }
 
-/** Runs that cover every slot whose element in `entries` is undefined. */
+/** Returns the reads needed to load every slot whose element in `entries` is undefined. */
 export function planColdRuns(
   slots: readonly EntrySlot[],
   entries: readonly (Entry | undefined)[],
@@ -49,7 +52,7 @@ function coldRunFrom(
   from: number,
 ): ColdRun {
   const first = slots[from];
-  invariant(first?.file !== undefined, 'an entry without a payload in memory has a place on disk');
+  invariant(first?.file !== undefined, 'an evicted entry must have a journal position');
   const { file, position } = first;
   let end = position + frameBytes(first.payloadBytes);
   let to = from + 1;
@@ -64,10 +67,10 @@ function coldRunFrom(
 }
 
 /**
- * Takes the entries of a run out of its bytes. The payloads are views of `bytes`.
+ * Decodes the entries of a run from the bytes read. The payloads are views of `bytes`.
  *
- * @param firstIndex Index of `slots[0]`.
- * @throws STORAGE_CORRUPT when a frame is not the one that was written there.
+ * @param firstIndex Log index of `slots[0]`.
+ * @throws STORAGE_CORRUPT if a frame is invalid or is not the expected entry.
  */
 export function decodeColdRun(
   run: ColdRun,
@@ -91,7 +94,7 @@ export function decodeColdRun(
       throw storageCorrupt(
         run.file.path,
         slot.position,
-        `entry ${index} of group ${group} is not there any more`,
+        `entry ${index} of Raft group ${group} is missing or invalid`,
       );
     }
     return { index, term: slot.term, kind: slot.kind, payload };

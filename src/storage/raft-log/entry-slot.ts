@@ -1,21 +1,21 @@
-/** What is kept in memory for one entry: where it stands in the journal, and its payload while cached. */
+/** The in-memory record of one Raft entry, with its position in the journal and, while cached, its payload. */
 import type { JournalFile } from '../format/journal-file.js';
 import type { Entry, EntryKind, Term } from '../../raft/types.js';
 
-/** Invariant: `entry` is held, or `file` is known and the frame at `position` can be read back. */
+/** Invariant: either `entry` is set, or `file` is set and the frame at `position` is readable. */
 export class EntrySlot {
   readonly term: Term;
   readonly kind: EntryKind;
   readonly payloadBytes: number;
-  /** Undefined once evicted. */
+  /** The cached entry, or undefined after eviction. */
   entry: Entry | undefined;
-  /** Undefined until the writer has given the frame its place. */
+  /** Journal file that contains the entry, or undefined until the writer assigns a position. */
   file: JournalFile | undefined;
-  /** Byte in `file` at which the frame begins. */
+  /** Position of the entry's frame in `file`. */
   position: number;
-  /** False once the entry is no longer in the log. */
+  /** Whether the entry is still in the log. */
   live = true;
-  /** Neighbours in the payload cache; `cached` says whether it is there. */
+  /** Whether the slot is in the payload cache. `older` and `newer` are its neighbors in the cache's linked list. */
   cached = false;
   older: EntrySlot | undefined;
   newer: EntrySlot | undefined;
@@ -38,12 +38,12 @@ export class EntrySlot {
     this.newer = undefined;
   }
 
-  /** A new entry, on its way to the journal. */
+  /** Creates a slot for a new entry that has not been written to the journal yet. */
   static held(entry: Entry): EntrySlot {
     return new EntrySlot(entry.term, entry.kind, entry.payload.length, entry, undefined, 0);
   }
 
-  /** An entry that recovery found. */
+  /** Creates a slot for an entry found in the journal during recovery. */
   static stored(
     term: Term,
     kind: EntryKind,

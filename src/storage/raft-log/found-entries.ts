@@ -1,4 +1,4 @@
-/** Entries that a read has found so far, in their order, up to a number of payload bytes. */
+/** Accumulates the entries of a read in log order, up to a limit on payload bytes. */
 import type { Entry, LogIndex } from '../../raft/types.js';
 import type { Stretch } from '../segments/stored-log.js';
 
@@ -13,7 +13,7 @@ export class FoundEntries implements Stretch {
     this.#bytesLeft = bytesMax;
   }
 
-  /** Index of the next entry to find. */
+  /** Log index of the next entry to read. */
   get next(): LogIndex {
     return this.#next;
   }
@@ -22,12 +22,15 @@ export class FoundEntries implements Stretch {
     return this.#bytesLeft;
   }
 
-  /** False once no further entry fits. */
+  /** Whether the result can accept more entries. */
   get hasRoom(): boolean {
     return !this.#isFull;
   }
 
-  /** Takes those that fit; the very first always does. None are left to find when `more` goes no further. */
+  /**
+   * Adds the entries that fit within the byte limit. The first entry of a read is always added. A range that makes
+   * no progress ends the read.
+   */
   add({ entries, next }: Stretch): void {
     if (next === this.#next) this.#isFull = true;
     for (const entry of entries) {

@@ -1,4 +1,4 @@
-/** What the logs of all groups of one journal share. */
+/** The dependencies shared by the logs of all Raft groups in a journal. */
 import type { SegmentAccess } from './cold-entries.js';
 import type { PayloadCache } from './payload-cache.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
@@ -7,10 +7,10 @@ import type { DamagedSegmentError } from '../format/damaged-segment-error.js';
 
 export interface GroupLogContext {
   readonly cache: PayloadCache;
-  /** Told of a read that failed or came back damaged: the disk can no longer be trusted. */
+  /** Called when a read fails or returns corrupt journal data, which is a fatal storage error. */
   readonly onReadFailed: (error: BellwetherError) => void;
-  /** Has a damaged stretch of a segment mended. Rejects with `damage`, or another reason, when it cannot be. */
+  /** Repairs a corrupt segment range. Rejects with the corruption error, or another error, if the repair fails. */
   readonly mend: (group: GroupId, damage: DamagedSegmentError) => Promise<void>;
-  /** Undefined where nothing is ever copied into segments. */
+  /** Access to segments, or undefined if entries are never copied into segments. */
   readonly segments?: SegmentAccess;
 }

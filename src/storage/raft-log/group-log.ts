@@ -1,8 +1,9 @@
 /**
- * The readable log of one group: which entries it has, and their payloads, from memory, from the journal or
- * from segments. What is in it may not be on disk yet; the journal's listener says what is.
+ * The log of one Raft group. It tracks which entries exist and reads them from memory, the journal or segments.
+ * Entries are readable before they are durable, and the journal's listener reports when they become durable.
  *
- * Segments have the oldest entries, and memory knows nothing of each; the tail has a slot for every entry.
+ * The oldest entries are stored in segments and use no per-entry memory. Each entry in the journal tail has an
+ * `EntrySlot`.
  */
 import { EntrySlot } from './entry-slot.js';
 import type { GroupLogContext } from './group-log-context.js';
@@ -28,29 +29,32 @@ import {
   type Term,
 } from '../../raft/types.js';
 
-/** What an entry without a payload counts for when a read is bounded: a replica of a cleaned log may have many in a row. */
+/**
+ * Size charged against a read's byte limit for an entry without a payload. A replica of a compacted log can have
+ * long runs of such entries.
+ */
 const EMPTY_ENTRY_BYTES = 128;
 
-/** A snapshot on its way to the journal, and whether it took the place of the whole log. */
+/** A snapshot that is installed but not yet submitted to the journal, and whether it replaced the whole log. */
 interface Installed {
   readonly snapshot: Snapshot;
   readonly replacedLog: boolean;
 }
 
-/** Made by `Journal.createGroupLog`, or by recovery. */
+/** The log of one Raft group. Instances are created by `Journal.createGroupLog` or during recovery. */
 export class GroupLog {
   readonly group: GroupId;
   readonly #context: GroupLogContext;
   readonly #reader: LogReader;
   #terms = new Terms(asLogIndex(0), asTerm(0));
   #stored: StoredLog | undefined;
-  /** Entries up to here are in `#stored`, as far as they are in the log; `firstIndex - 1` when none is. */
+  /** Log index of the last entry that is stored in segments, or `firstIndex - 1` if there is none. */
   #storedLast = asLogIndex(0);
-  /** `#slots[i]` is the entry at index `#storedLast + 1 + i`. */
+  /** Slots of the journal tail. `#slots[i]` is the entry at log index `#storedLast + 1 + i`. */
   #slots: EntrySlot[] = [];
   #memberships: MembershipAt[] = [];
   #snapshot: Snapshot | undefined;
-  /** Appended or installed but not submitted yet, in that order; some may be truncated already. */
+  /** Entries and snapshots that are not yet submitted to the journal, in order. Some may already be truncated. */
   #unsubmitted: (EntrySlot | Installed)[] = [];
 
   constructor(group: GroupId, context: GroupLogContext) {
@@ -59,7 +63,7 @@ export class GroupLog {
     this.#reader = new LogReader(this, context);
   }
 
-  /** For recovery: what a checkpoint says of the group. */
+  /** Creates a log from a Raft group's state in the checkpoint, during recovery. */
   static stored(found: StoredGroup, context: GroupLogContext): GroupLog {
     const log = new GroupLog(found.group, context);
     log.#snapshot = found.snapshot;
@@ -70,50 +74,53 @@ export class GroupLog {
     return log;
   }
 
-  /** What the log begins with; undefined while it has all entries from index 1 on. */
+  /** The snapshot at the start of the log, or undefined if the log starts at index 1. */
   get snapshot(): Snapshot | undefined {
     return this.#snapshot;
   }
 
-  /** What the MEMBERSHIP entries of the log say, oldest first. */
+  /** The memberships in the log's MEMBERSHIP entries, oldest first. */
   get memberships(): readonly MembershipAt[] {
     return this.#memberships;
   }
 
-  /** Index of the oldest entry kept, or of the first to come. */
+  /** Log index of the oldest entry, or of the next entry if the log is empty. */
   get firstIndex(): LogIndex {
     return asLogIndex((this.#snapshot?.index ?? 0) + 1);
   }
 
-  /** Index of the newest entry; without entries, that of the snapshot, or 0. */
+  /** Log index of the newest entry. If the log is empty, this is the snapshot index, or 0 without a snapshot. */
   get lastIndex(): LogIndex {
     return asLogIndex(this.#storedLast + this.#slots.length);
   }
 
-  /** What of the log, and of what it once was, stands in segments; undefined for nothing. */
+  /** The log's segments, or undefined if it has none. They can still contain entries that the log has discarded. */
   get stored(): StoredLog | undefined {
     return this.#stored;
   }
 
-  /** Entries up to here stand in segments; `firstIndex - 1` when none does. */
+  /** Log index of the last entry that is stored in segments, or `firstIndex - 1` if there is none. */
   get storedLastIndex(): LogIndex {
     return this.#storedLast;
   }
 
-  /** Log index at which each segment begins, ascending; the first may begin before the log. */
+  /** First log index of each segment, in ascending order. The first segment can start before `firstIndex`. */
   get segmentStarts(): readonly LogIndex[] {
     return this.#stored?.segments.map(({ first }) => first) ?? [];
   }
 
-  /** The terms of all entries; `Terms.runs`. */
+  /** The terms of all entries, run-length encoded as in `Terms.runs`. */
   get termRuns(): readonly TermRun[] {
     return this.#terms.runs;
   }
 
-  /** Term of the entry at `index` in [firstIndex - 1, lastIndex], the snapshot's included; 0 at index 0. */
+  /**
+   * Returns the term at `index`, which must be in [firstIndex - 1, lastIndex]. At `firstIndex - 1` this is the
+   * snapshot's term, or 0 without a snapshot.
+   */
   termAt(index: LogIndex): Term {
     const term = index > this.lastIndex ? undefined : this.#terms.at(index);
-    invariant(term !== undefined, 'term of an entry outside the log', {
+    invariant(term !== undefined, 'a term lookup must be within the log', {
       index,
       first: this.firstIndex,
       last: this.lastIndex,
@@ -122,9 +129,10 @@ export class GroupLog {
   }
 
   /**
-   * Appends contiguous entries, after truncating from `entries[0].index` on when the log is longer.
+   * Appends contiguous entries. Any existing entries at or after `entries[0].index` are truncated first.
    *
-   * They are readable at once. `Journal.submit` must follow with the same entries, in the same order.
+   * The entries are readable immediately. The caller must then pass the same entries to `Journal.submit`, in the
+   * same order.
    */
   append(entries: readonly Entry[]): void {
     const first = entries[0];
@@ -138,113 +146,130 @@ export class GroupLog {
   }
 
   /**
-   * Makes the log begin with `snapshot`. When the entry at its index is here with its term, the entries up
-   * to there are forgotten and the rest stays. Otherwise the log held something else, and the snapshot
-   * takes the place of all of it: a conflicting rest would never fit behind it (B19).
+   * Installs `snapshot` as the start of the log. If the log has an entry with the snapshot's index and term, the
+   * entries up to that index are discarded and later entries are retained. Otherwise the log conflicts with the
+   * snapshot and is discarded entirely (B19).
    *
-   * `Journal.submit` must follow with the same snapshot, in the same order as with entries.
+   * The caller must then pass the same snapshot to `Journal.submit`, in the same order relative to appended
+   * entries.
    */
   install(snapshot: Snapshot): void {
     this.#unsubmitted.push({ snapshot, replacedLog: this.#beginWith(snapshot) });
   }
 
-  /** Why the log cannot begin with `snapshot`; undefined when it can. */
+  /** Returns the reason why `snapshot` cannot be installed, or undefined if it can. */
   objectionTo({ index, term, membership }: Snapshot): string | undefined {
     const present = this.firstIndex - 1;
-    if (index === 0 || term === 0) return `a snapshot stands for an entry, not for ${index} of term ${term}`;
-    if (index < present) return `the snapshot goes back from ${present} to ${index}`;
+    if (index === 0 || term === 0)
+      return `the snapshot has index ${index} and term ${term}, but both must be positive`;
+    if (index < present) return `the snapshot index decreases from ${present} to ${index}`;
     if (!this.#holds(index, term)) {
-      return index === present ? `the snapshot at ${index} changes its term` : undefined;
+      return index === present
+        ? `the snapshot at index ${index} has a different term than the existing snapshot`
+        : undefined;
     }
     const inForce = this.#memberships.findLast((logged) => logged.index <= index)?.membership;
     const known = inForce ?? this.#snapshot?.membership;
     if (known === undefined || sameMembers(known, membership)) return undefined;
-    return `the snapshot at ${index} has another membership than the log`;
+    return `the snapshot at index ${index} has a different membership than the log`;
   }
 
   /**
-   * Entries in [from, to), in order: at least one unless the range is empty, and no more than fit
-   * `bytesMax` payload bytes. Those that were cleaned away are no-ops. Blocks on the disk for those that are not in memory.
+   * Returns the entries in [from, to), which must be within the log. The result is limited to `bytesMax` payload
+   * bytes, but contains at least one entry unless the range is empty. Entries removed by log compaction are
+   * returned as no-ops. Uncached entries are read from disk synchronously.
    *
-   * The range must lie inside the log.
-   *
-   * @throws DamagedSegmentError for what is being mended; STORAGE_FAILED or STORAGE_CORRUPT, which also stop the journal.
+   * @throws CorruptSegmentError if a segment is corrupt. A repair starts in the background.
+   * @throws STORAGE_FAILED or STORAGE_CORRUPT for other read errors, which also stop the journal.
    */
   entries(from: LogIndex, to: LogIndex, bytesMax: number): Entry[] {
     return this.#reader.entries(from, to, bytesMax);
   }
 
   /**
-   * As `entries`, without blocking on the disk.
+   * Asynchronous version of `entries`.
    *
-   * When the log is truncated or replaced while it reads, it returns only what comes before that: fewer
-   * entries, or none. Entries of the journal that a snapshot of this same log makes it forget meanwhile are
-   * returned all the same: they were committed, and what is committed stays true. Those of segments may be.
+   * If the log is truncated or replaced during the read, only the entries before the truncation point are returned,
+   * which may be none. If a snapshot discards entries during the read, those in the journal are still returned,
+   * because committed entries never change. Those in segments may be omitted.
    *
-   * @param mendsEntries Whether entries that are damaged are mended first, with what other brokers have. The read fails
-   * with the damage otherwise, and where they cannot be.
+   * @param repairsEntries Whether to repair corrupt entries from other replicas before returning. If false, or if
+   * the repair fails, the read is rejected with the corruption error.
    */
   readEntries(from: LogIndex, to: LogIndex, bytesMax: number, mendsEntries = true): Promise<Entry[]> {
     return this.#reader.readEntries(from, to, bytesMax, mendsEntries);
   }
 
   /**
-   * As `readEntries`, but without the no-ops that stand for what was cleaned away: readers of records need none.
+   * Reads entries like `readEntries`, but omits the no-op placeholders for entries removed by log compaction. Use
+   * this to read records.
    *
-   * @returns No `next` beyond `from` when the log was truncated, replaced or shed meanwhile.
+   * @returns A range whose `next` equals `from` if the entries were truncated, replaced or discarded during the
+   * read.
    */
   readStretch(from: LogIndex, to: LogIndex, bytesMax: number): Promise<Stretch> {
     return this.#reader.readStretch(from, to, bytesMax, true);
   }
 
-  /** Begins to write what is to take the place of these segments, which follow each other. */
+  /** Starts writing a new segment that will replace the consecutive segments in `old`. */
   rewrite(old: readonly Segment[]): SegmentRewrite {
     const { segments } = this.#context;
-    invariant(this.#stored !== undefined && segments !== undefined, 'there are segments to be replaced');
+    invariant(
+      this.#stored !== undefined && segments !== undefined,
+      'a segment rewrite requires existing segments',
+    );
     return new SegmentRewrite(segments, this.#stored, old);
   }
 
-  /** Mends the segments; undefined while there are none. */
+  /** A `SegmentRepair` for the log's segments, or undefined if the log has no segments. */
   get repair(): SegmentRepair | undefined {
     const { segments } = this.#context;
     return this.#stored && segments && new SegmentRepair(segments, this.#stored);
   }
 
   /**
-   * Log index at which to begin to read for a record: of the batch that holds it, or of an entry a little
-   * before.
-   * @param index Of an entry of the log that is not behind that batch, in the same segment if it is in one.
+   * Returns the log index from which to scan for a record. This is the batch that contains the record, or an entry
+   * shortly before it.
+   *
+   * @param index Log index of an entry at or before that batch. If the batch is in a segment, the entry must be in
+   * the same segment.
    */
   locate(index: LogIndex, target: RecordTarget): Promise<LogIndex> {
     return this.#reader.locate(index, target);
   }
 
-  /** For the journal: takes the slots of the entries that are submitted, which are those appended first. */
+  /**
+   * Dequeues the slots of entries being submitted, which must be the oldest unsubmitted ones. Called by the
+   * journal.
+   */
   takeUnsubmitted(entries: readonly Entry[]): EntrySlot[] {
     const taken = this.#unsubmitted.splice(0, entries.length);
     return entries.map((entry, i) => {
       const slot = taken[i];
       invariant(
         slot instanceof EntrySlot && slot.entry === entry,
-        'entries are submitted as they were appended to the log',
+        'entries must be submitted in the order they were appended',
         { group: this.group, index: entry.index },
       );
       return slot;
     });
   }
 
-  /** For the journal: takes the snapshot that is submitted. Returns true when it replaced the whole log. */
+  /** Dequeues the snapshot being submitted and returns whether it replaced the whole log. Called by the journal. */
   takeUnsubmittedSnapshot(snapshot: Snapshot): boolean {
     const installed = this.#unsubmitted.shift();
     invariant(
       installed !== undefined && !(installed instanceof EntrySlot) && installed.snapshot === snapshot,
-      'a snapshot is submitted as it was installed in the log',
+      'a snapshot must be submitted in the order it was installed',
       { group: this.group, index: snapshot.index },
     );
     return installed.replacedLog;
   }
 
-  /** For the journal: entries that stand in its files up to `sequence` are in `stored` now as well. */
+  /**
+   * Releases the slots of the entries in journal files up to `sequence`, which are read from the segments in
+   * `stored` from now on. Called by the journal.
+   */
   moveToSegments(sequence: number, stored: StoredLog): void {
     const count = this.#slots.findIndex(({ file }) => file === undefined || file.sequence > sequence);
     const moved = this.#slots.slice(0, count < 0 ? this.#slots.length : count);
@@ -255,24 +280,27 @@ export class GroupLog {
     this.#forget(moved);
   }
 
-  /** The entries that stand in this file of the journal and nowhere else: how many, and the bytes of their payloads. */
+  /** Returns the count and total payload size of the entries that are stored only in the given journal file. */
   partIn(file: JournalFile): { readonly entries: number; readonly bytes: number } {
     const slots = this.#slots.filter((slot) => slot.file === file);
     return { entries: slots.length, bytes: slots.reduce((sum, slot) => sum + slot.payloadBytes, 0) };
   }
 
-  /** For recovery: an entry found in the journal at `index`; truncates from there on first. */
+  /**
+   * Adds an entry found in the journal during recovery. Any existing entries at or after `index` are truncated
+   * first.
+   */
   restore(index: LogIndex, slot: EntrySlot, payload: Uint8Array): void {
     this.#truncateFrom(index);
     this.#push(index, slot, payload);
   }
 
-  /** For recovery: as `install`, of a snapshot found in the journal. Returns true when it replaced the log. */
+  /** Installs a snapshot found in the journal during recovery. Returns whether it replaced the whole log. */
   restoreSnapshot(snapshot: Snapshot): boolean {
     return this.#beginWith(snapshot);
   }
 
-  /** For the journal: forgets everything, as the group was dropped. */
+  /** Clears the log when its Raft group is dropped. Called by the journal. */
   drop(): void {
     this.#truncateFrom(this.firstIndex);
     this.#snapshot = undefined;
@@ -281,10 +309,10 @@ export class GroupLog {
     this.#unsubmitted = [];
   }
 
-  /** Returns true when the whole log was replaced. */
+  /** Makes `snapshot` the start of the log. Returns whether the whole log was replaced. */
   #beginWith(snapshot: Snapshot): boolean {
     const objection = this.objectionTo(snapshot);
-    invariant(objection === undefined, 'a log begins with a snapshot that fits it', {
+    invariant(objection === undefined, 'an installed snapshot must be consistent with the log', {
       group: this.group,
       objection,
     });
@@ -304,15 +332,18 @@ export class GroupLog {
     return !keepsRest;
   }
 
-  /** True when the entry at `index`, or the snapshot there, has this term. */
+  /** Returns whether the entry or snapshot at `index` has the given term. */
   #holds(index: LogIndex, term: Term): boolean {
     return index >= this.firstIndex - 1 && index <= this.lastIndex && this.termAt(index) === term;
   }
 
   #push(index: LogIndex, slot: EntrySlot, payload: Uint8Array): void {
     const last = this.lastIndex;
-    invariant(index === last + 1, 'a log has no gaps', { group: this.group, index, last });
-    invariant(slot.term >= this.termAt(last), 'terms never fall along a log', { group: this.group, index });
+    invariant(index === last + 1, 'log entries must be contiguous', { group: this.group, index, last });
+    invariant(slot.term >= this.termAt(last), 'terms must not decrease within a log', {
+      group: this.group,
+      index,
+    });
     if (slot.kind === ENTRY_KIND.MEMBERSHIP) {
       this.#memberships.push({ index, membership: decodeMembership(payload) });
     }
@@ -321,7 +352,7 @@ export class GroupLog {
   }
 
   #truncateFrom(index: LogIndex): void {
-    invariant(index >= this.firstIndex, 'truncating inside the log', { group: this.group, index });
+    invariant(index >= this.firstIndex, 'truncation must be within the log', { group: this.group, index });
     const gone = this.#slots.splice(Math.max(0, index - this.#storedLast - 1));
     this.#forget(gone);
     if (index <= this.#storedLast) this.#storedLast = asLogIndex(index - 1);
@@ -337,7 +368,10 @@ export class GroupLog {
     }
   }
 
-  /** Slots from `from`, behind `storedLastIndex`, up to `to` and as `entries` bounds them. */
+  /**
+   * Returns the slots in [from, to), with the same byte limit as `entries`. `from` must be greater than
+   * `storedLastIndex`.
+   */
   slotsWithin(from: LogIndex, to: LogIndex, bytesMax: number): EntrySlot[] {
     const start = from - this.#storedLast - 1;
     const stop = Math.min(to, this.lastIndex + 1) - this.#storedLast - 1;

@@ -1,4 +1,4 @@
-/** Puts together what is read of one group's log: from segments first, from the tail then. */
+/** Reads a range of a Raft group's log, first from segments and then from the journal tail. */
 import { ColdEntries, type SegmentAccess } from './cold-entries.js';
 import type { EntrySlot } from './entry-slot.js';
 import { FoundEntries } from './found-entries.js';
@@ -15,23 +15,28 @@ import {
 } from '../../raft/types.js';
 import { DamagedSegmentError } from '../format/damaged-segment-error.js';
 
-/** How often one read has damage mended: each time a stretch of what it reads, or the samples. */
+/** Maximum number of repairs during one read. Each repair covers a range of entries or a segment's index. */
 const MENDS_MAX = 5;
 
-/** With room for less than this a read that has found something does not go to the disk again. */
+/** Minimum remaining byte budget for another disk read once the result contains at least one entry. */
 const MORE_BYTES_MIN = 65_536;
 
-/** Entries that one read returns at most of a log that was cleaned: those that are gone take a place each. */
+/**
+ * Maximum number of entries that one read returns from a compacted log, including placeholders for removed entries.
+ */
 const CLEANED_ENTRIES_MAX = 8_192;
 
 const NOTHING = new Uint8Array(0);
 
-/** An asynchronous read that is under way, and from where on the log was cut meanwhile. */
+/**
+ * An asynchronous read in progress. `truncatedAt` is the lowest index at which the log was truncated during the
+ * read.
+ */
 interface Reader {
   cutAt: number;
 }
 
-/** What a `GroupLog` shows to its reader. */
+/** The part of `GroupLog` that `LogReader` uses. */
 interface ReadableLog {
   readonly group: GroupId;
   readonly firstIndex: LogIndex;
@@ -42,7 +47,7 @@ interface ReadableLog {
   termAt(index: LogIndex): Term;
 }
 
-/** The methods are those of `GroupLog` of the same name. */
+/** Implements the read methods of `GroupLog`, where they are documented. */
 export class LogReader {
   readonly #log: ReadableLog;
   readonly #access: SegmentAccess | undefined;
@@ -83,14 +88,20 @@ export class LogReader {
     return this.#filled(from, await this.readStretch(from, this.#lastOf(from, to), bytesMax, mendsEntries));
   }
 
-  /** Where a read of all entries in [from, to) has to end, so that it is not made of what is gone. */
+  /**
+   * Returns the exclusive end of a read of [from, to). The range is capped in a compacted log to limit the number
+   * of placeholder entries.
+   */
   #lastOf(from: LogIndex, to: LogIndex): LogIndex {
     const { stored, storedLastIndex } = this.#log;
     if (from > storedLastIndex || stored?.isCleaned !== true) return to;
     return asLogIndex(Math.min(to, from + CLEANED_ENTRIES_MAX));
   }
 
-  /** Each entry that was cleaned away becomes a no-op of its term: so a log has no gaps for those who follow it. */
+  /**
+   * Inserts a no-op with the original term for each entry removed by log compaction, so that followers receive a
+   * contiguous log.
+   */
   #filled(from: LogIndex, { entries, next }: Stretch): Entry[] {
     if (entries.length === next - from) return [...entries];
     const filled: Entry[] = [];
@@ -102,7 +113,7 @@ export class LogReader {
         nth += 1;
         continue;
       }
-      // Shed meanwhile.
+      // A snapshot discarded the entry during the read.
       if (index < this.#log.firstIndex) break;
       filled.push({ index, term: this.#log.termAt(index), kind: ENTRY_KIND.NOOP, payload: NOTHING });
     }
@@ -130,12 +141,12 @@ export class LogReader {
     return found ?? index;
   }
 
-  /** Entries at `index` and behind are gone from the log: whoever is reading them must not return them. */
+  /** Notifies reads in progress that the entries at and after `index` were truncated and must not be returned. */
   cutFrom(index: LogIndex): void {
     for (const reader of this.#readers) reader.cutAt = Math.min(reader.cutAt, index);
   }
 
-  /** What a reading of segments comes to, once what is damaged there has been mended. */
+  /** Runs a segment read. If it finds corruption, repairs the segment and retries. */
   async #segments<T>(
     access: SegmentAccess,
     reading: () => Reading<T>,
@@ -165,7 +176,7 @@ export class LogReader {
       const { access, stored, end } = this.#storedPart(to);
       const reading = () => stored.entries(found.next, end, found.bytesLeft, access.samples);
       const read = await this.#segments(access, reading, mendsEntries);
-      // Its segment went while it was read: with the entries, or as another one took its place.
+      // The result is undefined if the segment was deleted or replaced during the read.
       if (read !== undefined) found.add(read);
     }
     return found;
@@ -174,22 +185,27 @@ export class LogReader {
   #checkRange(from: LogIndex, to: LogIndex): void {
     const { group, firstIndex, lastIndex } = this.#log;
     const isInside = from >= firstIndex && from <= to && to <= lastIndex + 1;
-    invariant(isInside, 'reading inside the log', { group, from, to, last: lastIndex });
+    invariant(isInside, 'a read must be within the log', { group, from, to, last: lastIndex });
   }
 
-  /** How to read entries before `to` that are in segments. */
+  /**
+   * Returns the segments, the access to them, and the exclusive end index for reading stored entries below `to`.
+   */
   #storedPart(to: LogIndex): {
     readonly access: SegmentAccess;
     readonly stored: StoredLog;
     readonly end: LogIndex;
   } {
     const { stored, storedLastIndex } = this.#log;
-    invariant(stored !== undefined && this.#access !== undefined, 'what is in segments can be read');
+    invariant(
+      stored !== undefined && this.#access !== undefined,
+      'reading stored entries requires segment access',
+    );
     return { access: this.#access, stored, end: asLogIndex(Math.min(to, storedLastIndex + 1)) };
   }
 }
 
-/** Entries without a gap. */
+/** Wraps contiguous entries in an `EntryRange`. */
 function stretchOf(entries: readonly Entry[], from: LogIndex): Stretch {
   return { entries, next: asLogIndex(from + entries.length) };
 }

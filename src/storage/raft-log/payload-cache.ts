@@ -1,10 +1,11 @@
-/** Keeps the payloads of the newest entries of all groups in memory, first in, first out, bounded by bytes. */
+/** A size-limited FIFO cache for the payloads of the newest entries of all Raft groups. */
 import type { EntrySlot } from './entry-slot.js';
 import { invariant } from '../../base/invariant.js';
 
 /**
- * A large payload counts several times its size. It is cheap to read back, and costly to keep: under load it would outlive
- * V8's young generation, and each 64 MiB of such buffers start a full collection.
+ * Size at which a payload is charged `LARGE_WEIGHT` times its size. Large payloads are cheap to read back but
+ * expensive to cache. Under load they would outlive V8's young generation, and every 64 MiB of such buffers
+ * triggers a full garbage collection.
  */
 const LARGE_BYTES_MIN = 32 * 1024;
 const LARGE_WEIGHT = 8;
@@ -13,27 +14,35 @@ function countedBytes({ payloadBytes }: EntrySlot): number {
   return payloadBytes < LARGE_BYTES_MIN ? payloadBytes : LARGE_WEIGHT * payloadBytes;
 }
 
-/** A doubly linked list through the slots, so that a truncated entry leaves at once. */
+/**
+ * The payload cache. It links the slots in a doubly linked list, so a truncated entry is removed in constant time.
+ */
 export class PayloadCache {
   readonly #bytesMax: number;
   #bytes = 0;
   #oldest: EntrySlot | undefined;
   #newest: EntrySlot | undefined;
 
-  /** @param bytesMax Payload bytes kept; 0 keeps none. */
+  /** @param bytesMax Cache capacity in payload bytes. 0 disables caching. */
   constructor(bytesMax: number) {
-    invariant(bytesMax >= 0, 'a cache has no negative size', { bytesMax });
+    invariant(bytesMax >= 0, 'the cache size must not be negative', { bytesMax });
     this.#bytesMax = bytesMax;
   }
 
-  /** Payload bytes held now, as they are counted. */
+  /** Current size of the cached payloads, with large payloads weighted. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Takes a slot whose frame can be read back from its file; evicts the oldest beyond the bound. */
+  /**
+   * Adds a slot whose frame has been written to the journal, and evicts the oldest slots if the cache is over
+   * capacity.
+   */
   add(slot: EntrySlot): void {
-    invariant(!slot.cached && slot.live && slot.file !== undefined, 'only a written entry is evictable');
+    invariant(
+      !slot.cached && slot.live && slot.file !== undefined,
+      'only a live, written, uncached entry may be cached',
+    );
     slot.cached = true;
     slot.older = this.#newest;
     if (this.#newest === undefined) this.#oldest = slot;
@@ -45,7 +54,7 @@ export class PayloadCache {
     }
   }
 
-  /** Lets go of the slot's payload; does nothing when the cache does not hold it. */
+  /** Evicts a slot's payload. Does nothing if the slot is not cached. */
   remove(slot: EntrySlot): void {
     if (!slot.cached) return;
     if (slot.older === undefined) this.#oldest = slot.newer;

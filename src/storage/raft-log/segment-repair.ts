@@ -1,6 +1,7 @@
 /**
- * Writes again what is damaged in the segments of one group: entries as another replica has them, samples as those
- * beside them. An entry has the same frame wherever it is written to this folder, so nothing else has to move.
+ * Repairs corrupt segments of a Raft group in place. Raft entries are fetched from another replica, and a corrupt
+ * index entry is replaced with the previous one. Encoding a Raft entry always produces a frame of the same size, so
+ * no other data has to move.
  */
 import type { SegmentAccess } from './cold-entries.js';
 import { frameBytes } from '../format/journal-frame.js';
@@ -19,16 +20,19 @@ import type { StoredLog } from '../segments/stored-log.js';
 import { asLogIndex, type Entry, type LogIndex } from '../../raft/types.js';
 import { DamagedSegmentError } from '../format/damaged-segment-error.js';
 
-/** Looked at in one step, unless a single frame is larger. */
+/** Number of bytes checked in one repair step, unless a single frame is larger. */
 const STEP_BYTES = 1_048_576;
 
-/** Bytes as they should stand at `position`. */
+/** Repaired bytes to write at `position`. */
 interface Mended {
   readonly frame: Buffer;
   readonly position: number;
 }
 
-/** Committed entries from `from` on, at least one, as another replica has them. Rejects when none can be had. */
+/**
+ * Fetches at least one committed entry, starting at `from`, from another replica. Rejects if no replica can provide
+ * it.
+ */
 export type EntryFetch = (from: LogIndex) => Promise<readonly Entry[]>;
 
 export class SegmentRepair {
@@ -41,11 +45,12 @@ export class SegmentRepair {
   }
 
   /**
-   * Checks a stretch of a segment's entries, from the one at `start` on, and mends what is damaged. It ends before an entry
-   * that cannot be had, unless that is the first to be mended.
+   * Checks a range of a segment's entries, starting at `start`, and repairs the corrupt ones. If an entry cannot be
+   * repaired, the range ends before it, provided that an earlier entry was repaired.
    *
-   * @returns Where the next stretch begins; undefined at the end of the segment.
-   * @throws DamagedSegmentError when what was fetched does not fit its place; STORAGE_FAILED; or as `fetch`.
+   * @returns The start of the next range, or undefined at the end of the segment.
+   * @throws CorruptSegmentError if the first corrupt entry is unavailable or the fetched entry does not fit.
+   * @throws STORAGE_FAILED, or any error from `fetch`.
    */
   async entries(segment: Segment, start: FramePlace, fetch: EntryFetch): Promise<FramePlace | undefined> {
     if (segment.isRemoved) return undefined;
@@ -75,8 +80,8 @@ export class SegmentRepair {
         if (frame === undefined || frame.length > left - at) {
           if (mended.length > 0) break;
           const what = entry
-            ? `entry ${index} of another replica does not fit`
-            : `no other replica has entry ${index} now`;
+            ? `entry ${index} from another replica does not fit in the segment`
+            : `entry ${index} is not currently available from any other replica`;
           throw new DamagedSegmentError(path, what, segment, place);
         }
         mended.push({ frame, position: place.position });
@@ -92,9 +97,10 @@ export class SegmentRepair {
   }
 
   /**
-   * Checks the samples of a segment. One that is damaged becomes the one before it: readers begin a little earlier.
+   * Checks a segment's index and replaces each corrupt index entry with the previous one, so reads start slightly
+   * earlier.
    *
-   * @returns Where a reader of the entry at `from`, or of a later one, begins at the earliest.
+   * @returns The indexed location from which to scan for the Raft entry at `from` or a later one.
    * @throws STORAGE_FAILED
    */
   async samples(segment: Segment, from: LogIndex): Promise<FramePlace> {
@@ -119,9 +125,10 @@ export class SegmentRepair {
   }
 
   /**
-   * As `StoredLog.behindOthers`.
+   * Skips other groups' frames in a hard-linked journal file, like `StoredLog.skipOtherFrames`.
    *
-   * @throws DamagedSegmentError where damage has left it open whose frame stands there: what is written there might be another's.
+   * @throws CorruptSegmentError if corruption makes it impossible to tell which group owns the frame. A repair
+   * could then overwrite another group's data.
    */
   async #behindOthers(
     segment: Segment,
@@ -134,7 +141,7 @@ export class SegmentRepair {
     if (next !== undefined || isOurs) return next;
     const samples = await this.#read(this.#indexPath(segment), 0, segment.indexBytes);
     if (hasMendedSample(samples)) {
-      const text = `nobody knows any more where entry ${place.index} was`;
+      const text = `the position of entry ${place.index} cannot be determined`;
       throw new DamagedSegmentError(segmentPath(this.#stored.directory, segment), text, segment, place);
     }
     return this.#stored.behindOthers(segment, samples, bytes, place, at);
@@ -144,7 +151,7 @@ export class SegmentRepair {
     return indexPath(this.#stored.directory, segment);
   }
 
-  /** Zeros stand for what the disk cannot read, and for what is missing at the end. */
+  /** Reads a file range. Returns zeros for a range that fails with EIO and for bytes beyond the end of the file. */
   async #read(path: string, position: number, bytes: number): Promise<Buffer> {
     const into = Buffer.alloc(bytes);
     await attempt('read', path, async () => {
@@ -172,7 +179,10 @@ export class SegmentRepair {
   }
 }
 
-/** `SegmentRepair.samples` puts the one before in the place of one that is damaged. */
+/**
+ * Returns whether an index has been repaired, which `SegmentRepair.indexEntries` leaves visible as a duplicate index
+ * entry.
+ */
 function hasMendedSample(samples: Buffer): boolean {
   for (let at = SAMPLE_BYTES; at < samples.length; at += SAMPLE_BYTES) {
     if (samples.compare(samples, at - SAMPLE_BYTES, at, at, at + SAMPLE_BYTES) === 0) return true;

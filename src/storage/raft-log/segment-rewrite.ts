@@ -1,9 +1,9 @@
 /**
- * Writes a segment that takes the place of others: with those of their entries that are to stay, or with what other replicas
- * have.
+ * Writes a segment that replaces one or more existing segments. It contains the entries that log compaction
+ * retains, or entries fetched from other replicas during a repair.
  *
- * It is durable before it takes their place, and their files go with the next checkpoint, which names it instead. So a crash at
- * any point leaves either them or it.
+ * The new segment is fsynced before it replaces the old ones, and their files are deleted only after the next
+ * checkpoint lists it. A crash at any point therefore leaves either the old segments or the new one.
  */
 import type { SegmentAccess } from './cold-entries.js';
 import type { FileSystem } from '../fs/file-system.js';
@@ -23,9 +23,9 @@ import type { StoredLog } from '../segments/stored-log.js';
 import { invariant } from '../../base/invariant.js';
 import type { Entry } from '../../raft/types.js';
 
-/** Written, and synced, at a time: each sync holds up those of the journal. */
+/** Number of bytes written and fsynced at a time. Each of these fsyncs delays the journal's fsyncs. */
 const PIECE_BYTES = 1_048_576;
-/** The same of the index: some segments need no more. */
+/** Number of index entries written and fsynced at a time. For some segments, this covers the whole index. */
 const PIECE_SAMPLES = 16_384;
 
 export class SegmentRewrite {
@@ -37,13 +37,16 @@ export class SegmentRewrite {
   #samples: Buffer[] = [];
   #bufferedBytes = 0;
   #unsampledBytes = SAMPLE_SPACING_BYTES;
-  /** Offset at which the records go on; 0 before the first. */
+  /** Offset after the last record added, or 0 before the first record. */
   #nextOffset = 0;
 
   constructor(access: SegmentAccess, stored: StoredLog, old: readonly Segment[]) {
     const [first] = old;
     const last = old.at(-1);
-    invariant(first !== undefined && last !== undefined, 'a segment takes the place of others');
+    invariant(
+      first !== undefined && last !== undefined,
+      'a segment rewrite must replace at least one segment',
+    );
     this.#access = access;
     this.#stored = stored;
     this.#old = old;
@@ -58,7 +61,11 @@ export class SegmentRewrite {
     };
   }
 
-  /** Takes an entry that stays, behind those before. @throws STORAGE_FAILED */
+  /**
+   * Appends an entry to the new segment.
+   *
+   * @throws STORAGE_FAILED
+   */
   async add(entry: Entry): Promise<void> {
     const { index, kind } = entry;
     const payload = Buffer.from(entry.payload.buffer, entry.payload.byteOffset, entry.payload.byteLength);
@@ -81,7 +88,8 @@ export class SegmentRewrite {
   }
 
   /**
-   * Takes the place of the old segments. False when one of them is gone, or was cut, since: then nothing has changed.
+   * Flushes the new segment and replaces the old segments with it. Returns false, and replaces nothing, if an old
+   * segment was deleted or truncated during the rewrite.
    *
    * @throws STORAGE_FAILED
    */
@@ -98,7 +106,7 @@ export class SegmentRewrite {
     return true;
   }
 
-  /** Removes what was written. To be called when `finish` is not, or has not succeeded. */
+  /** Deletes the new segment's files. Call this if `finish` is not called or does not succeed. */
   async abandon(): Promise<void> {
     const { fileSystem, keeper } = this.#access;
     const { directory } = this.#stored;

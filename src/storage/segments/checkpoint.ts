@@ -1,16 +1,16 @@
 /**
- * The checkpoint: what all groups were at the end of a journal file, and which of their segments count.
- * Recovery goes on from there with the next journal file.
+ * Reads and writes the checkpoint, which stores the state and the segment list of every Raft group as of the end of
+ * a journal file. Recovery loads the checkpoint and replays the journal from the next file.
  *
  * ```
- * journal/checkpoint     "BWCHKPNT", then records: size (4 bytes), CRC-32 of the rest (4), the rest
+ * journal/checkpoint     "BWCHKPNT", then records: content size (4 bytes), content CRC-32 (4 bytes), content
  * ```
  *
- * The first record is JSON of the whole (`Head`). Each group has three: JSON of the group (`GroupHead`), the
- * snapshot that its log begins with as in a SNAPSHOT frame, and the state of its state machine; the last two
- * are empty for none. The CRC is seeded with the incarnation, so that another folder's is refused.
+ * The first record is a JSON header (`Head`). Three records follow for each group: its JSON metadata (`GroupHead`),
+ * its snapshot in the format of a SNAPSHOT frame, and its state machine's state. The last two are empty if absent.
+ * The CRCs are seeded with the incarnation, so a checkpoint from another data directory is rejected.
  *
- * In every version the first record is JSON with `version`.
+ * In every format version, the first record is JSON with a `version` field.
  */
 import { crc32 } from '../format/crc32.js';
 
@@ -32,21 +32,24 @@ import { type UnknownForm, unknownVersion } from '../../raft/unknown-form.js';
 
 const MAGIC = Buffer.from('BWCHKPNT', 'latin1');
 const FORMAT_VERSION = 1;
-/** Where some segments are files of the journal, or were cleaned. Without any, the checkpoint is as the first release knows it. */
+/**
+ * Segment format version written if any segment is compacted or hard-linked to a journal file. Otherwise the
+ * checkpoint stays readable by the first release.
+ */
 const SEGMENT_VERSION = 2;
 const SEGMENT_VERSION_FIRST = 1;
 const RECORD_HEADER_BYTES = 8;
-/** What is written at a time, so that a large one does not hold up the event loop. */
+/** Number of bytes written at a time, so that a large checkpoint does not block the event loop. */
 const SLICE_BYTES = 131_072;
 
 interface Head {
   readonly version: number;
   /**
-   * Of the segments that are named, their indexes and the entries in them: a start reads none of these. Left out
-   * for 1, the first release does not know the field.
+   * Format version of the listed segments, their indexes and their entries. It is stored here because startup does
+   * not read those files. Omitted for version 1, because the first release does not know this field.
    */
   readonly segmentVersion?: number;
-  /** The first journal file that is needed, and what it must begin with. */
+  /** Sequence number of the first journal file to replay. Its header must match `previousEnd` and `nextBatch`. */
   readonly sequence: number;
   readonly previousEnd: number;
   readonly nextBatch: number;
@@ -59,13 +62,14 @@ interface GroupHead {
   readonly term: number;
   readonly votedFor?: string;
   readonly commit: number;
-  /** Runs of entries of one term: first index, term. */
+  /** Run-length encoded terms, as pairs of first log index and term. */
   readonly terms: readonly (readonly [number, number])[];
-  /** Index, and the payload of the entry as text. */
+  /** Membership entries, as pairs of log index and payload text. */
   readonly memberships: readonly (readonly [number, string])[];
   /**
-   * Number, first and last index, bytes of the .log and of the .index, maximum timestamp; number of the journal file that it is, 0
-   * for none; up to which entry it was cleaned, and since when.
+   * One tuple per segment: segment number, first index, last index, .log size, .index size and maximum timestamp.
+   * Optional elements follow: the sequence number of the hard-linked journal file (0 for none), then the index up
+   * to which the segment was compacted and the compaction time.
    */
   readonly segments: readonly (readonly [number, number, number, number, number, number, ...number[]])[];
   readonly snapshot?: readonly [index: number, term: number];
@@ -73,9 +77,9 @@ interface GroupHead {
 }
 
 export interface Checkpoint {
-  /** The first journal file that is needed; all before are not. */
+  /** Sequence number of the first journal file to replay. Earlier files are obsolete. */
   readonly sequence: number;
-  /** Where the file before it ended. */
+  /** End position of the last journal file that the checkpoint covers. */
   readonly seal: Seal;
   readonly nextSegment: number;
   readonly groups: Map<GroupId, StoredGroup>;
@@ -83,7 +87,7 @@ export interface Checkpoint {
 
 export interface CheckpointPlace {
   readonly fileSystem: FileSystem;
-  /** The journal's folder. */
+  /** The journal directory. */
   readonly directory: string;
   readonly segmentsDirectory: string;
   readonly incarnation: string;
@@ -93,7 +97,11 @@ export function checkpointPath(directory: string): string {
   return `${directory}/checkpoint`;
 }
 
-/** Replaces the checkpoint, durably and at once. @throws STORAGE_FAILED; the one before stands then. */
+/**
+ * Replaces the checkpoint atomically and durably.
+ *
+ * @throws STORAGE_FAILED, in which case the previous checkpoint remains valid.
+ */
 export async function writeCheckpoint(place: CheckpointPlace, checkpoint: Checkpoint): Promise<void> {
   const { fileSystem, directory, incarnation } = place;
   const path = checkpointPath(directory);
@@ -179,10 +187,12 @@ function groupHead(group: StoredGroup): GroupHead {
 }
 
 /**
- * @param forms Left out, the snapshots and states in it are not looked at.
- * @returns Undefined when there is none.
- * @throws STORAGE_CORRUPT when it is not as it was written: it is replaced at once, so no crash explains that.
- * @throws DATA_DIRECTORY_UNUSABLE when it, or what it names, has a form that this release does not know.
+ * Reads and validates the checkpoint.
+ *
+ * @param validator Validates the formats of snapshots and state machine states. If omitted, they are not checked.
+ * @returns Undefined if there is no checkpoint.
+ * @throws STORAGE_CORRUPT if the checkpoint is invalid. It is replaced atomically, so a crash cannot cause this.
+ * @throws DATA_DIRECTORY_UNUSABLE if the checkpoint or its segments have an unsupported format.
  */
 export async function readCheckpoint(
   place: CheckpointPlace,
@@ -225,7 +235,7 @@ function readGroup(place: CheckpointPlace, records: Records, forms: FormCheck | 
     const [index, term] = head.snapshot;
     records.known(unknownSnapshotPayload(group.group, snapshotPayload, forms));
     const parts = decodeSnapshotPayload(snapshotPayload);
-    if (parts === undefined) throw records.damage('a malformed snapshot');
+    if (parts === undefined) throw records.damage('malformed snapshot');
     group.snapshot = { index: asLogIndex(index), term: asTerm(term), ...parts };
   }
   const runs = head.terms.map(([first, term]): TermRun => ({ first: asLogIndex(first), term: asTerm(term) }));
@@ -273,32 +283,33 @@ class Records {
     this.#path = path;
     this.#bytes = bytes;
     this.#seed = seed;
-    if (!bytes.subarray(0, MAGIC.length).equals(MAGIC)) throw storageCorrupt(path, 0, 'it is no checkpoint');
+    if (!bytes.subarray(0, MAGIC.length).equals(MAGIC))
+      throw storageCorrupt(path, 0, 'invalid checkpoint magic bytes');
   }
 
   next(): Buffer {
     const start = this.#at + RECORD_HEADER_BYTES;
-    if (start > this.#bytes.length) throw this.damage('it ends too early');
+    if (start > this.#bytes.length) throw this.damage('unexpected end of file');
     const end = start + this.#bytes.readUInt32LE(this.#at);
     const record = this.#bytes.subarray(start, end);
     const isWhole = end <= this.#bytes.length;
     if (!isWhole || crc32(record, this.#seed) !== this.#bytes.readUInt32LE(this.#at + 4)) {
-      throw this.damage('a bad record');
+      throw this.damage('a checkpoint record is truncated or fails its CRC check');
     }
     this.#at = end;
     return record;
   }
 
-  /** Its checksum is right, so it is what was written. */
+  /** Parses the next record as JSON. The record has passed its CRC check, so it needs no further validation. */
   json(): unknown {
     return JSON.parse(this.next().toString());
   }
 
   end(): void {
-    if (this.#at !== this.#bytes.length) throw this.damage('it is too long');
+    if (this.#at !== this.#bytes.length) throw this.damage('trailing bytes after the last checkpoint record');
   }
 
-  /** @throws DATA_DIRECTORY_UNUSABLE when something is not. */
+  /** Throws DATA_DIRECTORY_UNUSABLE if a format check found an unsupported format. */
   known(unknown: UnknownForm | undefined): void {
     if (unknown !== undefined) throw ofAnotherRelease(this.#path, unknown);
   }

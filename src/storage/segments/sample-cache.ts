@@ -1,21 +1,21 @@
-/** Keeps the sparse indexes of the segments that were read last, bounded by bytes. */
+/** A size-limited LRU cache for the sparse indexes of segments. */
 import type { Segment } from '../format/segment.js';
 
-/** 16 MiB: the indexes of 3 GiB of segments. */
+/** Default cache capacity of 16 MiB, which holds the indexes of about 2.5 GiB of segments. */
 const DEFAULT_BYTES_MAX = 16_777_216;
 
 export class SampleCache {
   readonly #bytesMax: number;
-  /** Least recently used first. */
+  /** Cached indexes by segment, least recently used first. */
   readonly #held = new Map<Segment, Buffer>();
   #bytes = 0;
 
-  /** @param bytesMax Bytes kept; one index is kept whatever its size. */
+  /** @param bytesMax Cache capacity in bytes. The most recently added index is retained even if it is larger. */
   constructor(bytesMax = DEFAULT_BYTES_MAX) {
     this.#bytesMax = bytesMax;
   }
 
-  /** The index as it was when it was put; undefined when it is not here, or has grown since. */
+  /** Returns the cached index of a segment, or undefined if it is not cached or has grown since it was cached. */
   get(segment: Segment): Buffer | undefined {
     const samples = this.#held.get(segment);
     if (samples === undefined) return undefined;

@@ -1,9 +1,9 @@
 /**
- * Sorts the frames of sealed journal files by group, and appends the entries to the segments of each. A file of which a group
- * has a good part becomes a segment of it as it is: only an index of it is written.
+ * Groups the frames of full journal files by Raft group and appends the entries to each group's segments. If a
+ * group owns a large part of a file, the file is hard-linked as a segment and only an index is written.
  *
- * A frame that is copied is taken as it stands in the journal, only its header is made anew in place. What has been taken
- * is written by `flush`, which may be called again after it failed.
+ * A copied frame keeps its payload, and its header is re-encoded in the read buffer. Frames are buffered until
+ * `flush`, which can be retried after a failure.
  */
 import { crc32 } from '../format/crc32.js';
 
@@ -33,12 +33,12 @@ import type { Superseded } from './superseded.js';
 import { invariant } from '../../base/invariant.js';
 import { asGroupId, asLogIndex, asTerm, ENTRY_KIND, type GroupId, type LogIndex } from '../../raft/types.js';
 
-/** Of a group that asks for no other size, or is not heard of yet. */
+/** Segment size for a Raft group that has no configured size or whose configuration is not loaded yet. */
 const DEFAULT_SEGMENT_BYTES = 67_108_864;
 
 /**
- * A piece of at least this many bytes is synced as it is written. Left to the checkpoint, some hundred megabytes would
- * go to the disk at once, and the writes of the journal wait behind them.
+ * Minimum size of a segment write that is fsynced immediately. If all fsyncs were deferred to the checkpoint,
+ * hundreds of megabytes would be flushed together and stall journal writes.
  */
 const SYNCED_PIECE_BYTES_MIN = 1_048_576;
 
@@ -46,59 +46,59 @@ const utf8 = new TextDecoder();
 
 export interface CopierOptions {
   readonly fileSystem: FileSystem;
-  /** Folder that holds a folder for each group. */
+  /** Directory that contains one subdirectory of segments for each Raft group. */
   readonly segmentsDirectory: string;
   readonly incarnation: string;
-  /** A new segment is begun when one has at least this many bytes, */
+  /** Upper limit on the size at which a new segment is started, for all Raft groups. */
   readonly segmentBytesMax: number;
-  /** or as long as this, if its group asks for it. */
+  /** Returns the configured segment size of a Raft group, if any. */
   readonly segmentBytes: (group: GroupId) => number | undefined;
   readonly superseded: Superseded;
 }
 
-/** What is to be appended to one segment. */
+/** Buffered data to append to one segment. */
 interface Part {
   readonly group: StoredGroup;
   readonly segment: Segment;
-  /** The file of the journal that the segment is; undefined when its entries are copied. */
+  /** The journal file to hard-link as the segment, or undefined if the entries are copied. */
   readonly file: JournalFile | undefined;
   readonly buffers: Buffer[];
   readonly samples: Buffer[];
-  /** By which the segment grows. */
+  /** Number of bytes by which the segment grows. */
   bytes: number;
-  /** Kept in memory until it is written. */
+  /** Number of bytes held in memory until the next flush. */
   bufferedBytes: number;
-  /** Bytes of the segment since the last sample. */
+  /** Number of segment bytes appended since the last index entry. */
   unsampledBytes: number;
 }
 
-/** A segment, and the folder that it is in. */
+/** A segment and the directory that contains it. */
 export interface PlacedSegment {
   readonly directory: string;
   readonly segment: Segment;
 }
 
 export class SegmentCopier {
-  /** Every group, as of the last frame taken. */
+  /** State of every Raft group as of the last processed frame. */
   readonly groups: Map<GroupId, StoredGroup>;
-  /** Written since the last checkpoint, so not durable yet. */
+  /** Segments written since the last checkpoint, which are not yet durable. */
   readonly dirty = new Map<Segment, PlacedSegment>();
-  /** Needed no more, once a checkpoint says so. */
+  /** Segments to delete after the next checkpoint. */
   readonly obsolete: PlacedSegment[] = [];
-  /** Folders of groups that were dropped. */
+  /** Segment directories of dropped Raft groups. */
   readonly droppedDirectories = new Set<string>();
-  /** Folders in which segments are written that are to take the place of others, by the number of the new one. */
+  /** Directories in which a replacement segment is being written, by the new segment's number. */
   readonly rewritten = new Map<number, string>();
-  /** Bytes of replaced segments that the disk has back after the next checkpoint. */
+  /** Total size of replaced segments, which is freed after the next checkpoint. */
   replacedBytes = 0;
-  /** Number of the next segment. */
+  /** Number to assign to the next segment. */
   nextNumber: number;
   readonly #options: CopierOptions;
   readonly #madeDirectories = new Set<string>();
   #parts: Part[] = [];
   readonly #current = new Map<StoredGroup, Part>();
   #bufferedBytes = 0;
-  /** The file whose frames are taken, and the groups of which it becomes a segment. */
+  /** The journal file being processed, and the Raft groups that hard-link it as a segment. */
   #source: { readonly file: JournalFile; readonly kept: ReadonlySet<GroupId> } | undefined;
 
   constructor(options: CopierOptions, groups: Map<GroupId, StoredGroup>, nextNumber: number) {
@@ -107,17 +107,22 @@ export class SegmentCopier {
     this.nextNumber = nextNumber;
   }
 
-  /** Taken and not written yet. */
+  /** Number of bytes that are buffered but not yet written. */
   get bufferedBytes(): number {
     return this.#bufferedBytes;
   }
 
-  /** The frames to come are of this file, which becomes a segment of each of these groups. */
+  /**
+   * Starts processing a journal file. The groups in `linking` hard-link the file instead of copying their entries.
+   */
   begin(file: JournalFile, kept: ReadonlySet<GroupId>): void {
     this.#source = { file, kept };
   }
 
-  /** Bytes of a frame that `take` looks at, from its start. */
+  /**
+   * Returns how many bytes at the start of a frame `take` needs. For a hard-linked record batch, only the headers
+   * are needed.
+   */
   neededBytes({ type, kind, group, payloadBytes }: FrameHeader): number {
     const size = frameBytes(payloadBytes);
     const isLeft = type === FRAME_TYPE.ENTRY && kind === ENTRY_KIND.RECORD_BATCH && this.#isKept(group);
@@ -129,11 +134,11 @@ export class SegmentCopier {
   }
 
   /**
-   * Takes the frame at byte `at` of `window`, whose header is `header`. The window belongs to the copier from
-   * then on.
+   * Processes the frame at position `at` of `window`, whose decoded header is `header`. The copier takes ownership
+   * of the buffer.
    *
-   * @param position Byte of the file at which it begins.
-   * @returns False when the payload of a frame that is looked at is damaged.
+   * @param position Position of the frame in the journal file.
+   * @returns False if the payload is corrupt. Only payloads that the copier decodes are checked.
    */
   take(window: Buffer, at: number, header: FrameHeader, position: number): boolean {
     const id = asGroupId(header.group);
@@ -163,7 +168,10 @@ export class SegmentCopier {
     return true;
   }
 
-  /** Puts a durable segment in the place of others. False when one of them is gone, was cut, or is still written to. */
+  /**
+   * Replaces the segments in `old` with a durable segment. Returns false if one of them was deleted, was truncated
+   * or has buffered writes.
+   */
   replace(stored: StoredLog, old: readonly Segment[], by: Segment): boolean {
     const { directory } = stored;
     const isWritten = this.#parts.some(({ segment }) => old.includes(segment));
@@ -178,7 +186,11 @@ export class SegmentCopier {
     return true;
   }
 
-  /** Writes what has been taken. @throws STORAGE_FAILED; what was not written then is kept. */
+  /**
+   * Writes all buffered data to the segments.
+   *
+   * @throws STORAGE_FAILED, in which case the unwritten data stays buffered.
+   */
   async flush(): Promise<void> {
     for (;;) {
       const part = this.#parts[0];
@@ -230,7 +242,7 @@ export class SegmentCopier {
     const offset = group.offsetOf(header.kind, payload);
     const end = part.segment.bytes + part.bytes;
     const position = part.file === undefined ? end : filePosition;
-    // The offsets of samples never fall: one that is not known is given to the first entries only, as 0.
+    // Indexed offsets must not decrease, so an unknown offset is indexed only at the segment start, as 0.
     const isDue = part.unsampledBytes >= SAMPLE_SPACING_BYTES && (offset !== undefined || end === 0);
     if (isDue || position > end) {
       const { maxTimestampMs } = part.segment;
@@ -253,7 +265,7 @@ export class SegmentCopier {
     const size = frameBytes(header.payloadBytes);
     encodeFrameHeader(window, at, { ...header, batch: 0, batchStart: 0 }, group.log.seed);
     const before = part.buffers.at(-1);
-    // Neighbours of one group go out as one piece.
+    // Merge adjacent frames of the same group into one buffer.
     if (before?.buffer === window.buffer && before.byteOffset + before.length === window.byteOffset + at) {
       const start = before.byteOffset - window.byteOffset;
       part.buffers[part.buffers.length - 1] = window.subarray(start, at + size);
@@ -262,14 +274,17 @@ export class SegmentCopier {
     this.#bufferedBytes += size;
   }
 
-  /** An entry that nobody will read: its segment counts it, as a log has no gaps, and does not hold it. */
+  /**
+   * Skips a superseded entry. The entry is not written, but the segment's index range includes it so that the log
+   * stays contiguous.
+   */
   #leaveOut(group: StoredGroup, index: LogIndex): void {
     this.#partFor(group, index).segment.last = index;
   }
 
   /**
-   * Where an entry goes. No segment holds entries on both sides of some that it leaves out: its reader walks from
-   * one to the next.
+   * Returns the pending append for the entry at `index`, and starts a new segment if necessary. Skipped entries
+   * never lie between stored entries of a segment, because readers scan frames sequentially.
    */
   #partFor(group: StoredGroup, index: LogIndex): Part {
     const current = this.#current.get(group);
@@ -329,7 +344,7 @@ export class SegmentCopier {
       this.#madeDirectories.add(directory);
     }
     const path = segmentPath(directory, segment);
-    // A file of which the segment leaves everything out is not kept for it.
+    // Do not hard-link a journal file if all the group's entries in it were skipped.
     if (part.file !== undefined && segment.bytes + bytes > 0) await this.#link(part.file, path);
     else await this.#appendTo(path, buffers, segment.bytes);
     const { indexBytes } = segment;
@@ -340,10 +355,10 @@ export class SegmentCopier {
     segment.bytes += bytes;
     segment.indexBytes += samples.reduce((sum, sample) => sum + sample.length, 0);
     const hasSample = segment.indexBytes > 0 || segment.bytes === 0;
-    invariant(hasSample, 'a segment has a sample of its first entry', { path: directory });
+    invariant(hasSample, 'a segment index must include the first entry', { path: directory });
   }
 
-  /** Whether a file of the journal can have a name among the segments too. */
+  /** Returns whether the file system supports hard-linking a journal file into the segments directory. */
   async canLink({ path }: JournalFile): Promise<boolean> {
     const { fileSystem, segmentsDirectory } = this.#options;
     const directory = `${segmentsDirectory}/links`;
@@ -359,7 +374,9 @@ export class SegmentCopier {
     }
   }
 
-  /** Gives a file of the journal the name of a segment; it may have it from an attempt that failed afterwards. */
+  /**
+   * Hard-links a journal file as a segment. The link may already exist from an earlier attempt that failed later.
+   */
   async #link(file: JournalFile, path: string): Promise<void> {
     file.isSegment = true;
     await attempt('link', path, async () => {
@@ -383,8 +400,10 @@ export class SegmentCopier {
   }
 
   /**
-   * Empties the segments that nobody will read again, before the checkpoint that lets them go: their names must
-   * stay until then. @returns Bytes that the disk has back.
+   * Truncates superseded segments to zero bytes to free disk space. The files must exist until the next checkpoint
+   * no longer lists them.
+   *
+   * @returns The number of bytes freed.
    */
   async emptySuperseded(): Promise<number> {
     let bytes = 0;
@@ -401,7 +420,7 @@ export class SegmentCopier {
   async #empty(group: StoredGroup, segment: Segment): Promise<number> {
     const isOwn = segment.journal === undefined;
     const bytes = (isOwn ? segment.bytes : 0) + segment.indexBytes;
-    // Whoever reads it now finds out by this, as when it is removed.
+    // Concurrent readers check this flag and treat the segment as deleted.
     segment.isRemoved = true;
     for (const part of this.#parts) {
       if (part.segment !== segment) continue;
@@ -419,13 +438,16 @@ export class SegmentCopier {
     const path = segmentPath(directory, segment);
     const index = indexPath(directory, segment);
     await attempt('truncate', index, () => emptyFile(fileSystem, index));
-    // A file of the journal is needed under its other names.
+    // A hard-linked journal file is still in use through its other links, so replace the link instead of
+    // truncating.
     if (isOwn) await attempt('truncate', path, () => emptyFile(fileSystem, path));
     else await attempt('replace', path, () => replaceFile(fileSystem, path, new Uint8Array(0)));
     return bytes;
   }
 
-  /** For the checkpoint: the folder of a dropped group is gone, and must be made again for a new one. */
+  /**
+   * Records that a dropped Raft group's directory was deleted, so that it is recreated if the group ID is reused.
+   */
   directoryRemoved(directory: string): void {
     this.droppedDirectories.delete(directory);
     this.#madeDirectories.delete(directory);

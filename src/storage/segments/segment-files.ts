@@ -1,4 +1,4 @@
-/** Makes the files of segments durable, and removes those that no checkpoint names any more. */
+/** Fsyncs segment files, and deletes the files that the checkpoint no longer lists. */
 import type { FileSystem } from '../fs/file-system.js';
 import { indexPath, segmentPath } from '../format/segment.js';
 import type { PlacedSegment, SegmentCopier } from './segment-copier.js';
@@ -13,7 +13,7 @@ export async function syncFile(fileSystem: FileSystem, path: string): Promise<vo
   }
 }
 
-/** What the checkpoint does not name any more. */
+/** Deletes the obsolete segments and the directories of dropped Raft groups after a checkpoint. */
 export async function removeSegments(fileSystem: FileSystem, copier: SegmentCopier): Promise<void> {
   const directories = new Set<string>();
   for (const { directory, segment } of copier.obsolete.splice(0)) {
@@ -25,7 +25,7 @@ export async function removeSegments(fileSystem: FileSystem, copier: SegmentCopi
   const used = new Set([...copier.groups.values()].map(({ log }) => log.directory));
   copier.replacedBytes = 0;
   for (const directory of [...copier.droppedDirectories]) {
-    // With the next checkpoint: something is written there.
+    // A segment rewrite is in progress in this directory, so defer the deletion to the next checkpoint.
     if ([...copier.rewritten.values()].includes(directory)) continue;
     if (!used.has(directory)) await ifThere(() => fileSystem.removeDirectory(directory), directory);
     if (!used.has(directory)) copier.directoryRemoved(directory);
@@ -33,7 +33,10 @@ export async function removeSegments(fileSystem: FileSystem, copier: SegmentCopi
   }
 }
 
-/** True when there was anything: a segment that was given up before it was written has no file, and maybe no folder. */
+/**
+ * Deletes a segment's files and returns whether any existed. A segment that was discarded before its first write
+ * has no files, and its directory may not exist.
+ */
 async function removeSegment(
   fileSystem: FileSystem,
   { directory, segment }: PlacedSegment,
@@ -45,7 +48,7 @@ async function removeSegment(
   return wasThere;
 }
 
-/** Removes what is there, and tells whether it was. */
+/** Runs a delete operation, ignoring ENOENT. Returns whether the path existed. */
 export function ifThere(remove: () => Promise<void>, path: string): Promise<boolean> {
   return attempt('remove', path, async () => {
     try {

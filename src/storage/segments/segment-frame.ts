@@ -1,4 +1,4 @@
-/** The frame of an entry as it stands in a segment (journal-frame.ts). */
+/** Encodes a Raft entry as a segment frame. See journal-frame.ts for the format. */
 import { crc32 } from '../format/crc32.js';
 
 import { encodeFrameHeader, FRAME_HEADER_BYTES, FRAME_TYPE, frameBytes } from '../format/journal-frame.js';

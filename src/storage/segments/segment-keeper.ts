@@ -1,25 +1,31 @@
-/** Puts segments in the place of others, between the checkpoints that name them. */
+/**
+ * Coordinates segment replacement with checkpoints, so that no segment is replaced while a checkpoint is being
+ * written.
+ */
 import type { Segment } from '../format/segment.js';
 import type { SegmentCopier } from './segment-copier.js';
 import type { StoredLog } from './stored-log.js';
 
 export class SegmentKeeper {
   readonly #copier: SegmentCopier;
-  /** The one that is being made. */
+  /** The checkpoint in progress, if any. */
   #checkpoint: Promise<void> | undefined;
-  /** Called once no segment is being written. */
+  /** Callback to run when the last segment rewrite completes. */
   #onEnd: (() => void) | undefined;
 
   constructor(copier: SegmentCopier) {
     this.#copier = copier;
   }
 
-  /** Bytes of segments that were replaced, and are on the disk until the next checkpoint. */
+  /** Total size of replaced segments, which stay on disk until the next checkpoint. */
   get replacedBytes(): number {
     return this.#copier.replacedBytes;
   }
 
-  /** Takes the number of a new segment, which is written to the folder of `stored` until `end` is called. */
+  /**
+   * Registers a segment rewrite in the log's directory and returns the new segment's number. Call `end` when it
+   * completes.
+   */
   begin({ directory }: StoredLog): number {
     const number = this.#copier.nextNumber;
     this.#copier.nextNumber += 1;
@@ -32,7 +38,9 @@ export class SegmentKeeper {
     if (this.#copier.rewritten.size === 0) this.#onEnd?.();
   }
 
-  /** Resolves once no segment is being written. Whoever writes some must have been told to stop. */
+  /**
+   * Resolves when no segment rewrite is in progress. The caller must first stop the tasks that rewrite segments.
+   */
   async ended(): Promise<void> {
     if (this.#copier.rewritten.size === 0) return;
     await new Promise<void>((resolve) => {
@@ -40,7 +48,7 @@ export class SegmentKeeper {
     });
   }
 
-  /** Makes a checkpoint. Nothing is replaced meanwhile, so that all that it names is there. */
+  /** Runs a checkpoint and blocks segment replacement until it completes, so that every segment it lists exists. */
   async checkpoint(make: () => Promise<void>): Promise<void> {
     this.#checkpoint = make();
     try {
@@ -50,7 +58,9 @@ export class SegmentKeeper {
     }
   }
 
-  /** Puts a durable segment in the place of others. False when one of them is gone, or was cut, since. */
+  /**
+   * Replaces the segments in `old` with a durable segment. Returns false if one of them was deleted or truncated.
+   */
   async replace(stored: StoredLog, old: readonly Segment[], by: Segment): Promise<boolean> {
     while (this.#checkpoint !== undefined) await this.#checkpoint.catch(() => undefined);
     return this.#copier.replace(stored, old, by);

@@ -1,6 +1,6 @@
 /**
- * What a group was at the end of a journal file that has been copied into segments: what a checkpoint says
- * of it, and what the journal goes on from behind the checkpoint.
+ * The state of a Raft group at the end of the last journal file that was copied into segments. The checkpoint
+ * stores this state, and recovery replays the remaining journal files on top of it.
  */
 import { invariant } from '../../base/invariant.js';
 import type { Snapshot } from '../../raft/log.js';
@@ -20,15 +20,15 @@ import {
 import type { Segment } from '../format/segment.js';
 import { StoredLog } from './stored-log.js';
 
-/** What a state machine has made of the log up to `index`; it is fed only what is behind. */
+/** The serialized state of a state machine at log index `index`. Recovery replays only the later entries. */
 export interface MachineState {
-  /** Committed, and in segments. */
+  /** Log index of the last entry included in the state. The entry is committed and stored in a segment. */
   readonly index: LogIndex;
-  /** Opaque to storage. */
+  /** Serialized state, which is opaque to the storage layer. */
   readonly data: Uint8Array;
 }
 
-/** Where the frames of a RECORD_BATCH have its offsets (Kafka's record batch, version 2). */
+/** Position of the lastOffsetDelta field in a Kafka v2 record batch header. */
 const LAST_OFFSET_DELTA_BYTE = 23;
 const MAX_TIMESTAMP_BYTE = 35;
 export const BATCH_HEADER_BYTES = 61;
@@ -40,11 +40,11 @@ export class StoredGroup {
   memberships: MembershipAt[] = [];
   terms = new Terms(asLogIndex(0), asTerm(0));
   machine: MachineState | undefined;
-  /** Last entry, copied or about to be. */
+  /** Log index of the last entry that is copied or buffered for copying. */
   lastIndex = asLogIndex(0);
-  /** Next entry begins a new segment, as the last file holds others in its place. */
+  /** Whether the next entry must start a new segment, because the last segment was truncated or replaced. */
   mustBeginSegment = false;
-  /** Offset at which the records go on; undefined until an entry copied since the start tells. */
+  /** Offset of the next record. Undefined after a restart or truncation until a record batch has been copied. */
   nextOffset: number | undefined;
 
   constructor(group: GroupId, segmentsDirectory: string, incarnation: string) {
@@ -55,10 +55,13 @@ export class StoredGroup {
     return this.log.group;
   }
 
-  /** Takes in an entry; those at its index and behind are replaced. Returns the segments that are gone. */
+  /**
+   * Appends an entry, and first truncates any entries at or after its index. Returns the segments that became
+   * obsolete.
+   */
   appendEntry(index: LogIndex, term: Term, kind: number, payload: Buffer): Segment[] {
     const gone = index <= this.lastIndex ? this.#cutFrom(index) : [];
-    invariant(index === this.lastIndex + 1, 'a log has no gaps', { group: this.group, index });
+    invariant(index === this.lastIndex + 1, 'log entries must be contiguous', { group: this.group, index });
     this.terms.push(index, term);
     if (kind === ENTRY_KIND.MEMBERSHIP) {
       this.memberships.push({ index, membership: decodeMembership(payload) });
@@ -68,8 +71,8 @@ export class StoredGroup {
   }
 
   /**
-   * Offset of the first record of an entry about to be appended; where records go on, when it has none;
-   * undefined when that is not known.
+   * Returns the base offset of an entry that is about to be appended. For an entry without records, returns the
+   * next offset, or undefined if that is unknown.
    */
   offsetOf(kind: number, payload: Buffer): number | undefined {
     const next = nextOffsetOf(kind, payload);
@@ -78,7 +81,7 @@ export class StoredGroup {
     return Number(payload.readBigUInt64BE(0));
   }
 
-  /** As `GroupLog.install`. Returns the segments that are gone. */
+  /** Installs a snapshot with the rules of `GroupLog.install`. Returns the segments that became obsolete. */
   install(snapshot: Snapshot): Segment[] {
     const { index, term } = snapshot;
     const base = this.snapshot?.index ?? 0;
@@ -110,13 +113,13 @@ export class StoredGroup {
   }
 }
 
-/** Offset behind the last record of an entry; undefined when it has none. */
+/** Returns the offset after the last record of an entry, or undefined if the entry is not a record batch. */
 export function nextOffsetOf(kind: number, payload: Buffer): number | undefined {
   if (kind !== ENTRY_KIND.RECORD_BATCH || payload.length < BATCH_HEADER_BYTES) return undefined;
   return Number(payload.readBigUInt64BE(0)) + payload.readUInt32BE(LAST_OFFSET_DELTA_BYTE) + 1;
 }
 
-/** Greatest timestamp of the records of an entry, in milliseconds; -1 for none. */
+/** Returns the largest record timestamp of an entry in milliseconds, or -1 if it has none. */
 export function maxTimestampOf(kind: number, payload: Buffer): number {
   if (kind !== ENTRY_KIND.RECORD_BATCH || payload.length < BATCH_HEADER_BYTES) return -1;
   return Number(payload.readBigInt64BE(MAX_TIMESTAMP_BYTE));

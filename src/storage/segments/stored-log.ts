@@ -1,8 +1,8 @@
 /**
- * The part of one group's log that stands in segments: which there are, and how their entries are read.
+ * Tracks the segments of one Raft group's log and reads entries from them.
  *
- * Reads are generators of requests, so that one piece of code serves blocking and asynchronous readers:
- * they yield what is to be read and are given the bytes.
+ * Reads are implemented as generators that yield file read requests and receive the bytes. Synchronous and
+ * asynchronous callers therefore share the same code.
  */
 import {
   checkedPayload,
@@ -41,25 +41,33 @@ import {
 } from '../../raft/types.js';
 import { DamagedSegmentError } from '../format/damaged-segment-error.js';
 
-/** One read spans at most this much, unless a single frame is larger. */
+/** Maximum size of one read, unless a single frame is larger. */
 const READ_BYTES_MAX = 2 * 1024 * 1024;
-/** What is read beyond the payloads asked for: headers, and entries between a sample and the first wanted. */
+/**
+ * Extra bytes read in addition to the requested payload bytes. They cover frame headers and the entries between the
+ * indexed position and the first requested entry.
+ */
 const READ_SLACK_BYTES = 16 * 1024;
 
-/** A stretch of a file that is needed. Fewer bytes are given only when the file ends there. */
+/**
+ * A request to read a byte range of a segment file. The result is shorter only if the file ends within the range.
+ */
 export interface SegmentRequest {
   readonly segment: Segment;
-  /** What begins there; undefined for samples. */
+  /** The frame at the start of the range, or undefined when the index file is read. */
   readonly place: FramePlace | undefined;
   readonly path: string;
   readonly position: number;
   readonly bytes: number;
 }
 
-/** The record with this offset, or the first one with at least this timestamp. */
+/** The record to search for: the record at an offset, or the first record at or after a timestamp. */
 export type RecordTarget = { readonly offset: number } | { readonly timestampMs: number };
 
-/** Some entries of a log in their order. Those that lack before `next` were cleaned away. */
+/**
+ * Log entries in order, and the next log index to read. Any gaps before `next` are entries removed by log
+ * compaction.
+ */
 export interface Stretch {
   readonly entries: readonly Entry[];
   readonly next: LogIndex;
@@ -69,12 +77,14 @@ export type Reading<T> = Generator<SegmentRequest, T, Buffer>;
 
 export class StoredLog {
   readonly group: GroupId;
-  /** Folder of the group's segments. */
+  /** Directory that contains the Raft group's segments. */
   readonly directory: string;
   readonly seed: number;
-  /** Ascending; each begins where the one before ends. */
+  /** Contiguous segments in ascending log index order. */
   #segments: Segment[] = [];
-  /** How far they were cleaned when the last checkpoint was made: a crash brings back what was replaced since. */
+  /**
+   * Log compaction progress at the last checkpoint. A crash restores any segments replaced since that checkpoint.
+   */
   #cleanedIndex = asLogIndex(0);
 
   constructor(group: GroupId, segmentsDirectory: string, incarnation: string) {
@@ -87,14 +97,14 @@ export class StoredLog {
     return this.#segments;
   }
 
-  /** Adds a segment that begins behind the last one. */
+  /** Appends a segment, which must start directly after the last one. */
   push(segment: Segment): void {
     const last = this.#segments.at(-1)?.last;
-    invariant(last === undefined || segment.first === last + 1, 'segments have no gaps', { last });
+    invariant(last === undefined || segment.first === last + 1, 'segments must be contiguous', { last });
     this.#segments.push(segment);
   }
 
-  /** Ends before `index`. Returns the segments that are gone. */
+  /** Truncates the entries at and after `index`. Returns the segments that became obsolete. */
   cutFrom(index: LogIndex): Segment[] {
     const gone = this.#segments.filter(({ first }) => first >= index);
     this.#segments = this.#segments.filter(({ first }) => first < index);
@@ -103,14 +113,14 @@ export class StoredLog {
     return markRemoved(gone);
   }
 
-  /** Lets whole segments go that hold nothing behind `index`. Returns them. */
+  /** Removes and returns the segments that contain no entries after `index`. */
   forgetTo(index: LogIndex): Segment[] {
     const gone = this.#segments.filter(({ last }) => last <= index);
     this.#segments = this.#segments.filter(({ last }) => last > index);
     return markRemoved(gone);
   }
 
-  /** The segment that holds `index`. */
+  /** Returns the segment that contains `index`, if any. */
   holding(index: LogIndex): Segment | undefined {
     let low = 0;
     let high = this.#segments.length;
@@ -123,24 +133,27 @@ export class StoredLog {
     return found !== undefined && found.first <= index ? found : undefined;
   }
 
-  /** No record up to this entry has the key of a later one up to there, not after a crash either; 0 for none. */
+  /**
+   * Log index up to which the log is durably compacted, or 0 if it is not. Up to this index, no two records have
+   * the same key, even after a crash.
+   */
   get cleanedIndex(): LogIndex {
     return asLogIndex(Math.min(this.#cleanedIndex, cleanedIndex(this.#segments)));
   }
 
-  /** A durable checkpoint names the segments as they are. */
+  /** Records that a durable checkpoint lists the current segments. */
   checkpointed(): void {
     this.#cleanedIndex = cleanedIndex(this.#segments);
   }
 
-  /** True when entries may lack that were cleaned away. */
+  /** Whether any segment was rewritten by log compaction and can therefore have gaps. */
   get isCleaned(): boolean {
     return this.#segments.some(({ cleaned }) => cleaned !== undefined);
   }
 
   /**
-   * Puts a segment in the place of others, which follow each other and end where it does. False when one of them is gone, or
-   * was cut, since.
+   * Replaces the consecutive segments in `old` with one segment that ends at the same index. Returns false if one
+   * of them was deleted or truncated.
    */
   replace(old: readonly Segment[], by: Segment): boolean {
     const [first] = old;
@@ -152,15 +165,18 @@ export class StoredLog {
     return true;
   }
 
-  /** The entries that there are from `from` on, up to `to` or the end of a segment, within `bytesMax`; more may fit. */
+  /**
+   * Reads entries from `from` up to `to` or the end of the segment, limited by `bytesMax`. It can return fewer
+   * entries than would fit.
+   */
   *entries(from: LogIndex, to: LogIndex, bytesMax: number, cache: SampleCache): Reading<Stretch> {
     const segment = this.holding(from);
-    invariant(segment !== undefined, 'what is read stands in a segment', { group: this.group, from });
+    invariant(segment !== undefined, 'the entry to read must be in a segment', { group: this.group, from });
     const end = asLogIndex(Math.min(to, segment.last + 1));
     const isCleaned = segment.cleaned !== undefined;
     if (isCleaned && segment.bytes === 0) return { entries: [], next: end };
     const samples = yield* this.#samples(segment, cache);
-    // An entry is never before the first sample, which is that of the segment's first entry.
+    // The first index entry points to the segment's first Raft entry, so the lookup always finds a start position.
     let { position, index } = this.#lastSample(segment, samples, (sample) => sample.index <= from);
     const stop = isCleaned ? this.#placeOf(segment, samples, end) : segment.bytes;
     const found: Entry[] = [];
@@ -168,7 +184,8 @@ export class StoredLog {
     let frameWanted = 0;
     while (index < end && !(isCleaned && position >= stop)) {
       const place = { index: asLogIndex(index), position };
-      // The next entry is probably as large as the last one.
+      // Stop if the remaining budget is below the size of the last entry, because the next one is probably as
+      // large.
       if (budget < (found.at(-1)?.payload.length ?? -Infinity)) return { entries: found, next: place.index };
       const wanted = Math.max(frameWanted, this.#worthReading(segment, samples, position, budget));
       const bytes = yield* this.#bytes(segment, place, Math.min(wanted, stop - position));
@@ -203,9 +220,10 @@ export class StoredLog {
   }
 
   /**
-   * Log index at which to begin to read for a record: of the batch that holds it, or of an earlier entry.
+   * Returns the log index from which to scan for a record. This is the batch that contains the record, or an
+   * earlier entry.
    *
-   * @param from Index of an entry that is not behind that batch, in the same segment.
+   * @param from Log index of an entry at or before that batch, in the same segment.
    */
   *locate(from: LogIndex, target: RecordTarget, cache: SampleCache): Reading<LogIndex> {
     const segment = this.holding(from);
@@ -215,7 +233,10 @@ export class StoredLog {
     return asLogIndex(Math.min(Math.max(index, from), segment.last));
   }
 
-  /** Bytes to read from `position` on for payloads of `budget` bytes. Of a wide gap only the first header, which shows that it is one. */
+  /**
+   * Returns how many bytes to read at `position` for `budget` payload bytes. The read stops at a wide gap of other
+   * groups' frames, and includes only the first frame header in the gap so that the reader can detect it.
+   */
   #worthReading(segment: Segment, samples: Buffer, position: number, budget: number): number {
     const bytes = Math.min(READ_BYTES_MAX, Math.max(0, budget) + READ_SLACK_BYTES);
     if (segment.journal === undefined) return bytes;
@@ -226,7 +247,7 @@ export class StoredLog {
   *#bytes(segment: Segment, place: FramePlace, bytes: number): Reading<Buffer> {
     const path = segmentPath(this.directory, segment);
     const found = yield { segment, place, path, position: place.position, bytes };
-    if (found.length < bytes) throw new DamagedSegmentError(path, 'the file ends too early', segment, place);
+    if (found.length < bytes) throw new DamagedSegmentError(path, 'unexpected end of file', segment, place);
     return found;
   }
 
@@ -236,17 +257,17 @@ export class StoredLog {
     const path = indexPath(this.directory, segment);
     const bytes = segment.indexBytes;
     const samples = yield { segment, place: undefined, path, position: 0, bytes };
-    if (samples.length < bytes) throw new DamagedSegmentError(path, 'the file ends too early', segment);
+    if (samples.length < bytes) throw new DamagedSegmentError(path, 'unexpected end of file', segment);
     if (!segment.isRemoved) cache.put(segment, samples);
     return samples;
   }
 
-  /** The last sample for which `fits` holds, or the first. */
+  /** Returns the last index entry that satisfies `fits`, or the first index entry if none does. */
   #lastSample(segment: Segment, samples: Buffer, fits: (sample: Sample) => boolean): Sample {
     return this.#sampleAt(segment, samples, Math.max(0, this.#countSamples(segment, samples, fits) - 1));
   }
 
-  /** A byte of the .log before which all entries before `index` end. */
+  /** Returns an upper bound on the .log position at which the entries below `index` end. */
   #placeOf(segment: Segment, samples: Buffer, index: LogIndex): number {
     const nth = this.#countSamples(segment, samples, (sample) => sample.index < index);
     return nth * SAMPLE_BYTES < samples.length
@@ -254,7 +275,7 @@ export class StoredLog {
       : segment.bytes;
   }
 
-  /** How many samples there are for which `fits` holds, all of them at the front. */
+  /** Returns the number of leading index entries that satisfy `fits`. Uses binary search. */
   #countSamples(segment: Segment, samples: Buffer, fits: (sample: Sample) => boolean): number {
     let low = 0;
     let high = samples.length / SAMPLE_BYTES;
@@ -269,20 +290,25 @@ export class StoredLog {
   #sampleAt(segment: Segment, samples: Buffer, nth: number): Sample {
     const sample = decodeSample(samples, nth * SAMPLE_BYTES, this.seed);
     if (sample !== undefined) return sample;
-    throw new DamagedSegmentError(indexPath(this.directory, segment), `sample ${nth} is bad`, segment);
+    throw new DamagedSegmentError(
+      indexPath(this.directory, segment),
+      `index entry ${nth} is invalid`,
+      segment,
+    );
   }
 
   #notThere(segment: Segment, place: FramePlace): DamagedSegmentError {
-    const text = `entry ${String(place.index)} of group ${String(this.group)} is not there any more`;
+    const text = `entry ${String(place.index)} of Raft group ${String(this.group)} is missing or invalid`;
     return new DamagedSegmentError(segmentPath(this.directory, segment), text, segment, place);
   }
 
   /**
-   * Byte of a segment at which to look on for an entry that is not at `place`, since others have frames there: in a file of the
-   * journal. Undefined when it should be there, and is damaged.
+   * Skips unrelated frames in a hard-linked journal file. Returns the next position at which to look for the entry,
+   * or undefined if the entry should be at the given position and is therefore corrupt.
    *
-   * @param samples Undefined: frame by frame, which damage ends.
-   * @param at Byte of `bytes` that is `place`.
+   * @param indexEntries The segment's index. If undefined, one frame is skipped at a time, which fails at a corrupt
+   * header.
+   * @param at Position in `bytes` that corresponds to the given file position.
    */
   behindOthers(
     segment: Segment,
@@ -299,7 +325,10 @@ export class StoredLog {
     return this.#isOf(index, header) ? undefined : position + frameBytes(header.payloadBytes);
   }
 
-  /** Whether the header of the frame at byte `at` is whole, and that of the entry: then only the payload can be damaged. */
+  /**
+   * Returns whether the frame at position `at` has a valid header for the entry at `index`. If so, only its payload
+   * can be corrupt.
+   */
   hasHeaderOf(index: LogIndex, segment: Segment, bytes: Buffer, at: number): boolean {
     const header = emptyFrameHeader();
     return decodeFrameHeader(bytes, at, header, this.seedOf(segment)) && this.#isOf(index, header);
@@ -309,16 +338,18 @@ export class StoredLog {
     return type === FRAME_TYPE.ENTRY && group === this.group && found === index;
   }
 
-  /** Seed of the frames of a segment. */
+  /** Returns the CRC seed of a segment's frames. */
   seedOf({ journal }: Segment): number {
     return journal?.seed ?? this.seed;
   }
 
   /**
-   * The entry whose frame begins at byte `at` of a stretch of a segment, which is `place`: the one with that index, or the next
-   * that there is. How many bytes it has when the stretch ends inside it; undefined when it is damaged.
+   * Decodes the frame at position `at` of a buffer read from a segment. The frame must hold the entry at `index`,
+   * or in a compacted segment the next remaining entry.
    *
-   * @throws DATA_DIRECTORY_UNUSABLE when it is of a form that this release does not know.
+   * @returns The entry, the number of bytes needed if the buffer ends inside the frame, or undefined if the frame
+   * is invalid.
+   * @throws DATA_DIRECTORY_UNUSABLE if the frame has an unsupported format.
    */
   frameAt(
     segment: Segment,

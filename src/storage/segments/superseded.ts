@@ -1,37 +1,41 @@
 /**
- * Which entries in files of the journal nobody will read again, because a later frame that is durable says so: a
- * snapshot that stands for them, or the end of their group. A restart gets to that frame, whatever it finds before.
+ * Tracks journal entries that are superseded by a later durable frame: a snapshot that covers them, or the deletion
+ * of their Raft group. Recovery always replays that frame, so these entries are never read again.
  *
- * So such an entry need not be copied into a segment, and a segment that has no others may be emptied before the
- * copying gets to the frame: a disk that has no room for a copy gets room by deletions all the same.
+ * Superseded entries do not need to be copied into segments, and a segment that contains only such entries can be
+ * truncated before the copier reaches the superseding frame. Record deletion can therefore free space even when the
+ * disk is too full for copying.
  */
 import { asLogIndex, type GroupId, type LogIndex } from '../../raft/types.js';
 
 export class Superseded {
-  /** Index of the newest durable snapshot of each group. */
+  /** Log index of the newest durable snapshot of each Raft group. */
   readonly #snapshots = new Map<GroupId, LogIndex>();
-  /** How often a group has been dropped, durably, in files that are not copied yet. */
+  /** Number of durable DROP_GROUP frames per Raft group that the copier has not reached yet. */
   readonly #dropsAhead = new Map<GroupId, number>();
 
-  /** The group has a durable snapshot at `index`. Its snapshots never go back. */
+  /** Records that a Raft group has a durable snapshot at `index`. Snapshot indexes never decrease. */
   installed(group: GroupId, index: LogIndex): void {
     this.#snapshots.set(group, index);
   }
 
-  /** The group is gone, durably; another may begin under its number. */
+  /** Records that a Raft group was durably dropped. A new group can reuse its ID. */
   dropped(group: GroupId): void {
     this.#snapshots.delete(group);
     this.#dropsAhead.set(group, (this.#dropsAhead.get(group) ?? 0) + 1);
   }
 
-  /** The copying got to where the group was dropped: what follows is of another one. */
+  /** Records that the copier reached a DROP_GROUP frame. Later frames with this ID belong to a new Raft group. */
   dropTaken(group: GroupId): void {
     const left = (this.#dropsAhead.get(group) ?? 0) - 1;
     if (left > 0) this.#dropsAhead.set(group, left);
     else this.#dropsAhead.delete(group);
   }
 
-  /** Entries up to here, of those that the copying is at, are needed no more; Infinity for all of them. */
+  /**
+   * Returns the log index up to which the entries being copied are superseded, or Infinity if the Raft group was
+   * dropped.
+   */
   upTo(group: GroupId): number {
     return this.#dropsAhead.has(group) ? Infinity : (this.#snapshots.get(group) ?? asLogIndex(0));
   }

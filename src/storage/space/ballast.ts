@@ -1,24 +1,24 @@
 /**
- * Room kept for when the disk has none left: a file of zeros that is cut short when a write of the journal, or of a
- * checkpoint, finds no room. So a broker can vote, and write down the deletions that make room, on a disk that is
- * full to the last byte, also when other brokers or other programs filled it. It grows again once there is plenty.
+ * The ballast is a zero-filled file that reserves disk space. It is truncated when a journal or checkpoint write
+ * fails on a full disk. The broker can then still vote and persist the record deletions that free space, even if
+ * another broker or program filled the disk. The file grows back when space is available.
  *
- * On a file system that compresses zeros it keeps nothing.
+ * The ballast reserves no space on a file system that compresses zeros.
  */
 import type { FileSystem, StorageFile } from '../fs/file-system.js';
 import { zeros } from '../format/journal-file.js';
 import { attempt, isNoRoom } from '../fs/storage-errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 
-/** Steps in which the file grows to its full size, so that no write waits long for the disk behind it. */
+/** Number of steps in which the ballast grows to its full size. Small steps avoid delaying journal writes. */
 const GROWTH_STEPS = 8;
-/** What is given back beyond what a write asks for: names and sizes of files take room too. */
+/** Extra bytes released in addition to the size of a write, because file system metadata also needs space. */
 const SPARE_BYTES = 1_048_576;
 
 export interface BallastOptions {
   readonly fileSystem: FileSystem;
   readonly path: string;
-  /** 0 for none. */
+  /** Full size of the ballast file in bytes. 0 disables the ballast. */
   readonly bytesMax: number;
 }
 
@@ -26,7 +26,7 @@ export class Ballast {
   readonly #options: BallastOptions;
   #file: StorageFile | undefined;
   #bytes = 0;
-  /** Runs one thing at a time. */
+  /** Tail of the promise chain that serializes file operations. */
   #last: Promise<unknown> = Promise.resolve();
   #isGrowing = false;
 
@@ -34,7 +34,11 @@ export class Ballast {
     this.#options = options;
   }
 
-  /** Takes over what the last process kept. @throws STORAGE_FAILED */
+  /**
+   * Opens or creates the ballast file, and retains the space that a previous process reserved.
+   *
+   * @throws STORAGE_FAILED
+   */
   async open(): Promise<void> {
     const { fileSystem, path, bytesMax } = this.#options;
     if (bytesMax === 0) return;
@@ -43,17 +47,21 @@ export class Ballast {
     this.#bytes = await attempt('fstat', path, () => file.size());
   }
 
-  /** What can be given back. */
+  /** Current size of the ballast, which is the space that can be released. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** What it is short of its full size. */
+  /** Number of bytes by which the ballast is below its full size. */
   get missingBytes(): number {
     return Math.max(0, this.#options.bytesMax - this.#bytes);
   }
 
-  /** Grows by a step, if it has not its full size. Does nothing while it grows. @throws STORAGE_FAILED */
+  /**
+   * Grows the ballast by one step. Does nothing if it has its full size or is already growing.
+   *
+   * @throws STORAGE_FAILED
+   */
   async grow(): Promise<void> {
     const file = this.#file;
     const { bytesMax, path } = this.#options;
@@ -67,7 +75,7 @@ export class Ballast {
           this.#bytes += step;
         } catch (error) {
           if (!(error instanceof BellwetherError) || !isNoRoom(error)) throw error;
-          // What of it was written is not counted.
+          // Discard the partially written step.
           await this.#cutTo(file, this.#bytes);
         }
       });
@@ -77,9 +85,9 @@ export class Ballast {
   }
 
   /**
-   * Gives the disk room for a write of `bytes`, or what there is.
+   * Shrinks the ballast to free enough disk space for a write of `bytes`, or as much as is available.
    *
-   * @returns False when there was nothing to give.
+   * @returns False if no space could be released.
    * @throws STORAGE_FAILED
    */
   async giveBack(bytes: number): Promise<boolean> {
@@ -94,7 +102,10 @@ export class Ballast {
     });
   }
 
-  /** False where even that takes room that is not there, as on a file system that never writes in place. */
+  /**
+   * Truncates the ballast file. Returns false if truncation itself needs unavailable space, as on a copy-on-write
+   * file system.
+   */
   async #cutTo(file: StorageFile, bytes: number): Promise<boolean> {
     try {
       await attempt('truncate', this.#options.path, () => file.truncate(bytes));
@@ -105,7 +116,7 @@ export class Ballast {
     }
   }
 
-  /** Closes the file, and leaves it for the next process. */
+  /** Closes the ballast file and leaves it on disk for the next process. */
   async close(): Promise<void> {
     const file = this.#file;
     this.#file = undefined;

@@ -1,15 +1,15 @@
 /**
- * Whether the disk has room for a copy of a file of the journal, and what of the ballast may help: a copy is worth it,
- * as it ends with the removal of what was copied.
+ * Decides whether there is enough disk space to copy a journal file into segments, and how much ballast to release
+ * for the copy. Using ballast is worthwhile because the journal file is deleted after it has been copied.
  */
 import type { Ballast } from './ballast.js';
 import { checkpointPath } from '../segments/checkpoint.js';
 import { isNoRoom } from '../fs/storage-errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 
-/** Bytes that copying leaves free on a disk that is nearly full. */
+/** Minimum disk space that must remain free after a copy. */
 const FREE_BYTES_MIN = 16_777_216;
-/** A copy of no more than this is made however little is free. */
+/** Maximum size of a copy that is attempted regardless of the free disk space. */
 const MODEST_BYTES = 1_048_576;
 
 export class CopyRoom {
@@ -20,7 +20,7 @@ export class CopyRoom {
     this.#ballast = ballast;
   }
 
-  /** Says how much the disk has free while that is little; undefined while it is plenty. */
+  /** Sets the free disk space in bytes if it is low, or undefined if it is sufficient. */
   tell(freeBytes: number | undefined): void {
     this.#freeBytes = freeBytes;
   }
@@ -29,14 +29,17 @@ export class CopyRoom {
     return this.#freeBytes !== undefined;
   }
 
-  /** `bytes` more are free. */
+  /** Adds `bytes` of reclaimed space to the free disk space. */
   regained(bytes: number): void {
     if (this.#freeBytes !== undefined) this.#freeBytes += bytes;
   }
 
   /**
-   * @param wantedBytes What the copy takes, or, with true and at no cost, what it takes at most.
-   * @param lentBytes What of the ballast was given for it; 0 for nothing. It takes no more than that then.
+   * Returns whether there is enough disk space for a copy.
+   *
+   * @param wantedBytes Returns the size of the copy, or a cheap upper bound if its argument is true.
+   * @param releasedBytes Ballast released for this copy, or 0. If ballast was released, the copy must fit within
+   * it.
    */
   allows(wantedBytes: (isEstimate: boolean) => number, lentBytes: number): boolean {
     const freeBytes = this.#freeBytes ?? Infinity;
@@ -47,11 +50,12 @@ export class CopyRoom {
   }
 
   /**
-   * Gives of the ballast what a copy of `wantedBytes` takes, undefined for no copy, if that is no more than half of it,
-   * or modest while nobody has said that room is short.
+   * Releases ballast for a copy. The copy may use at most half of the ballast, or at most `SMALL_COPY_BYTES` if low
+   * disk space has not been reported.
    *
-   * @param isCheckpointDue And found no room: it gets something too.
-   * @returns What it gave; 0 for nothing.
+   * @param wantedBytes Size of the copy, or undefined if no copy is waiting for space.
+   * @param isCheckpointDue Whether a checkpoint failed on a full disk, in which case ballast is also released.
+   * @returns The number of bytes released, or 0.
    */
   async lend(wantedBytes: number | undefined, isCheckpointDue: boolean): Promise<number> {
     const bytesMax = this.isTight ? this.#ballast.bytes / 2 : MODEST_BYTES;
@@ -61,7 +65,10 @@ export class CopyRoom {
   }
 }
 
-/** A full disk; but not one that was noticed by a sync, of which nobody knows what it wrote. */
+/**
+ * Returns whether an error is a retryable disk-full error. A failed fsync is not retryable, because it is unknown
+ * which data was written. The exception is the temporary checkpoint file, which a retry rewrites completely.
+ */
 export function ranOut(error: unknown): boolean {
   if (!(error instanceof BellwetherError)) return false;
   const { file, errno } = error.metadata;

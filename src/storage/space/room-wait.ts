@@ -1,7 +1,7 @@
 /**
- * What becomes of a write that finds no room on the disk: it is made again, with room from the ballast at once, and
- * without any after a pause, until it succeeds or is given up. Nobody has been told of it, so a full disk takes time
- * and nothing else.
+ * Retries a journal write that failed on a full disk until it succeeds or is aborted. The retry is immediate if
+ * space could be released from the ballast, and otherwise follows a backoff. The write has not been acknowledged,
+ * so a full disk causes only a delay.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 
@@ -9,7 +9,7 @@ import type { Ballast } from './ballast.js';
 import { isNoRoom } from '../fs/storage-errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 
-/** Pause before a write that found no room on the disk is tried again. */
+/** Backoff before retrying a write that failed on a full disk. */
 const ROOM_RETRY_MS = 250;
 
 export class RoomWait {
@@ -19,15 +19,15 @@ export class RoomWait {
   #ranOut = false;
 
   /**
-   * @param ballast Gives room for a write, or says that it has none.
-   * @param pause Resolves when it is time to try again; by default 250 ms later.
+   * @param ballast Releases disk space for a write, or reports that none is left.
+   * @param pause Resolves when the write should be retried. Defaults to a delay of 250 ms.
    */
   constructor(ballast: Pick<Ballast, 'giveBack'>, pause: () => Promise<void> = () => delay(ROOM_RETRY_MS)) {
     this.#ballast = ballast;
     this.#pause = pause;
   }
 
-  /** True while a write finds no room, and then until somebody has looked how much is free. */
+  /** Whether a write is waiting for disk space, or has had to wait since the free space was last checked. */
   get isFull(): boolean {
     return this.#isWaiting || this.#ranOut;
   }
@@ -37,7 +37,8 @@ export class RoomWait {
   }
 
   /**
-   * Writes `bytes` bytes. `isGivenUp` says whether the next failure for want of room counts as one.
+   * Runs a write of `bytes` bytes and retries it while the disk is full. If `isAborted` returns true, the next
+   * disk-full error is thrown instead.
    *
    * @throws STORAGE_FAILED
    */

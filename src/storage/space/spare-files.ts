@@ -1,17 +1,24 @@
 /**
- * Files of the journal that nobody needs any more, kept to be written over: a synced write into a file that has its
- * size is quicker than one that makes it grow.
+ * A pool of obsolete journal files for recycling. A synced write is faster when it overwrites existing data than
+ * when it extends a file.
  *
- * Each lies under its old name. That is before the checkpoint, so a restart takes none of them for the journal, and
- * removes them: after a crash one file may stand under its old name and its new one.
+ * A spare file keeps its old name, whose sequence number precedes the checkpoint, so recovery never replays it.
+ * Recovery deletes all spare files, because a crash during a rename can leave one file under both its old and new
+ * names.
  */
 import type { FileSystem } from '../fs/file-system.js';
 import { type JournalFile, retireJournalFile } from '../format/journal-file.js';
 import { attempt } from '../fs/storage-errors.js';
 
-/** Under load two are used from one checkpoint to the next; one more for when it comes late. */
+/**
+ * Maximum number of spare files. Under load two are used between checkpoints, and the third covers a late
+ * checkpoint.
+ */
 const SPARE_FILES_MAX = 3;
-/** A file that one huge batch has made longer is not worth its room, nor the time to read it after a crash. */
+/**
+ * Maximum size of a spare file, as a multiple of the journal file size. A file enlarged by one very large write
+ * batch would waste disk space and slow down recovery.
+ */
 const FILE_SHARE_MAX = 2;
 
 export interface SpareFile {
@@ -24,26 +31,27 @@ export class SpareFiles {
   readonly #fileBytes: number;
   readonly #files: SpareFile[] = [];
 
-  /** @param fileBytes What a file of the journal has at least when it is full. */
+  /** @param fileBytes Size at which a journal file is full. */
   constructor(fileSystem: FileSystem, fileBytes: number) {
     this.#fileSystem = fileSystem;
     this.#fileBytes = fileBytes;
   }
 
-  /** One to write over; undefined when there is none. It is the caller's from now on. */
+  /** Removes a spare file from the pool and returns it, or returns undefined if the pool is empty. */
   take(): SpareFile | undefined {
     return this.#files.shift();
   }
 
-  /** Gives back one that was taken and not renamed. */
+  /** Returns a spare file to the pool if it was taken but not renamed. */
   putBack(spare: SpareFile): void {
     this.#files.unshift(spare);
   }
 
   /**
-   * Closes a file that a durable checkpoint stands for, and keeps it or removes it. One that is a segment keeps its other names.
+   * Closes a journal file that a durable checkpoint covers, and either adds it to the pool or deletes it. Hard
+   * links to the file that are in use as segments are unaffected.
    *
-   * @param isRoomShort Removes it.
+   * @param isSpaceLow Whether disk space is low, in which case the file is always deleted.
    * @throws STORAGE_FAILED
    */
   async retire(file: JournalFile, isRoomShort: boolean): Promise<void> {
@@ -51,14 +59,19 @@ export class SpareFiles {
     const sizeBytes = await attempt('fstat', path, () => file.storage.size());
     const isUseful =
       !file.isSegment && sizeBytes >= this.#fileBytes && sizeBytes <= FILE_SHARE_MAX * this.#fileBytes;
-    // One that is being read must keep its bytes; its name may go.
+    // A file with reads in progress must not be overwritten, but it can be unlinked.
     const isKept = isUseful && !isRoomShort && file.readers === 0 && this.#files.length < SPARE_FILES_MAX;
     if (!isKept) await attempt('unlink', path, () => this.#fileSystem.remove(path));
     await retireJournalFile(file);
     if (isKept) this.#files.push({ path, sizeBytes });
   }
 
-  /** Removes all, for their room. @returns Their bytes together. @throws STORAGE_FAILED */
+  /**
+   * Deletes all spare files to free disk space.
+   *
+   * @returns The total size of the deleted files.
+   * @throws STORAGE_FAILED
+   */
   async clear(): Promise<number> {
     let bytes = 0;
     for (const { path, sizeBytes } of this.#files.splice(0)) {

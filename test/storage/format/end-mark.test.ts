@@ -78,7 +78,7 @@ describe('the end of the journal (B3)', () => {
       const disk = await written(entries);
       const path = newest(disk);
       disk.delete(path);
-      await expectForgotten(disk, path, 'the file is missing, which was the newest');
+      await expectForgotten(disk, path, 'the newest journal file is missing');
     }
   });
 
@@ -88,7 +88,7 @@ describe('the end of the journal (B3)', () => {
     const whole = disk.bytes(path).slice();
     for (let size = whole.length - 1; size >= 0; size -= size > 4096 ? 37 : 512) {
       disk.overwrite(path, whole.slice(0, size));
-      await expectForgotten(disk, path, 'the file was cut short');
+      await expectForgotten(disk, path, 'the file is truncated');
     }
     disk.overwrite(path, whole);
     expect(await lastIndex(disk)).toBe(50);
@@ -102,7 +102,7 @@ describe('the end of the journal (B3)', () => {
     disk.crash(() => false);
     const bytes = disk.bytes(filePath(1));
     disk.overwrite(filePath(1), bytes.slice(0, 4096 + 200));
-    await expectForgotten(disk, filePath(1), 'the file was cut short');
+    await expectForgotten(disk, filePath(1), 'the file is truncated');
   });
 
   it('is missed when zeros took the place of what was marked', async () => {
@@ -124,7 +124,7 @@ describe('the end of the journal (B3)', () => {
     disk.crash(() => false);
     const bytes = disk.bytes(filePath(1)).slice();
     disk.overwrite(filePath(1), bytes.fill(0, 4096 + 100));
-    await expectForgotten(disk, filePath(1), 'what was synced there is missing');
+    await expectForgotten(disk, filePath(1), 'fsynced data is missing');
   });
 
   it('is exact once the journal was closed', async () => {
@@ -137,7 +137,7 @@ describe('the end of the journal (B3)', () => {
     const bytes = disk.bytes(filePath(1)).slice();
     const end = bytes.findLastIndex((byte) => byte !== 0);
     disk.overwrite(filePath(1), bytes.fill(0, end));
-    await expectForgotten(disk, filePath(1), 'what was synced there is missing');
+    await expectForgotten(disk, filePath(1), 'fsynced data is missing');
   });
 });
 
@@ -171,7 +171,7 @@ describe('the mark', () => {
       expect(await lastIndex(disk)).toBe(60);
       disk.flipBit(MARK, 20);
       disk.flipBit(MARK, 4096 + 20);
-      await expectRefused(disk, MARK, 'it has no good block');
+      await expectRefused(disk, MARK, 'both blocks of the end mark are invalid');
     }
   });
 
@@ -184,7 +184,7 @@ describe('the mark', () => {
     });
     await journal.close();
     disk.overwrite(MARK, other.bytes(endMarkPath('other/journal')).slice());
-    await expectRefused(disk, MARK, 'it has no good block');
+    await expectRefused(disk, MARK, 'both blocks of the end mark are invalid');
   });
 
   it('waits for room, and the journal does not wait for it', async () => {

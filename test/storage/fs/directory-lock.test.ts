@@ -77,7 +77,7 @@ describe('the lock of a data folder', () => {
     });
     await lock.release();
     expect(error).toMatchObject({ reason: 'DATA_DIRECTORY_UNUSABLE', metadata: { errno: 'EACCES' } });
-    if (isRoot) expect(error.message).toMatch(/it belongs to another user \(uid 0\)/);
+    if (isRoot) expect(error.message).toMatch(/it is owned by another user \(uid 0\)/);
   });
 
   it('says in one line why it cannot be made', async () => {
@@ -86,7 +86,7 @@ describe('the lock of a data folder', () => {
     const error = await rejection(lockDirectory(`${root}/file`));
     expect(error).toMatchObject({
       reason: 'DATA_DIRECTORY_UNUSABLE',
-      message: `the data folder ${root}/file cannot be locked: ENOTDIR`,
+      message: `the data directory ${root}/file cannot be locked: ENOTDIR`,
     });
   });
 });

@@ -104,7 +104,7 @@ describe('the real file system', () => {
     const reading = file.read(into, 0);
     await file.close();
     expect(await reading).toBe(1000);
-    expect(() => file.readSync(into, 0)).toThrow('a closed file is not used');
+    expect(() => file.readSync(into, 0)).toThrow('a closed file must not be used');
   });
 
   it('tells a missing file from an empty one, and replaces files whole', async () => {

@@ -171,7 +171,7 @@ describe('damage to synced bytes is refused, naming file and position (B3, I23)'
     const bytes = disk.bytes(filePath(1)).slice().fill(0, positionOf(2), positionOf(4));
     disk.overwrite(filePath(1), bytes);
     const error = await rejection(openJournal(disk));
-    expect(error.message).toContain(`${filePath(1)} is damaged at byte ${positionOf(2)}`);
+    expect(error.message).toContain(`${filePath(1)} is corrupt at byte ${positionOf(2)}`);
   });
 
   it('a flipped bit in the last frame of a batch that another batch follows', async () => {
@@ -199,20 +199,20 @@ describe('damage to synced bytes is refused, naming file and position (B3, I23)'
         const saved = disk.bytes(filePath(1)).slice();
         disk.flipBit(filePath(1), positionOf(index) + 50);
         const error = await rejection(openJournal(disk));
-        expect(error.message).toContain(`${filePath(1)} is damaged at byte ${positionOf(index)}`);
+        expect(error.message).toContain(`${filePath(1)} is corrupt at byte ${positionOf(index)}`);
         disk.overwrite(filePath(1), saved);
       }
     });
 
     it('a last file without a header: it had one before it had its name', async () => {
       for (const [bytes, what] of [
-        [0, 'the file was cut short'],
-        [5000, 'the file header is bad'],
+        [0, 'the file is truncated'],
+        [5000, 'the file header is invalid'],
       ] as const) {
         const { disk } = await journalOf(4, SMALL);
         disk.overwrite(filePath(2), new Uint8Array(bytes));
         const error = await rejection(openJournal(disk));
-        expect(error.message).toContain(`${filePath(2)} is damaged at byte 0: ${what}`);
+        expect(error.message).toContain(`${filePath(2)} is corrupt at byte 0: ${what}`);
       }
     });
 
@@ -220,7 +220,7 @@ describe('damage to synced bytes is refused, naming file and position (B3, I23)'
       const { disk } = await journalOf(12, SMALL);
       disk.overwrite(filePath(1), disk.bytes(filePath(1)).slice(0, positionOf(3)));
       const error = await rejection(openJournal(disk));
-      expect(error.message).toContain(`${filePath(1)} is damaged at byte ${positionOf(3)}`);
+      expect(error.message).toContain(`${filePath(1)} is corrupt at byte ${positionOf(3)}`);
     });
 
     it('a missing file, the first included', async () => {
@@ -228,7 +228,7 @@ describe('damage to synced bytes is refused, naming file and position (B3, I23)'
         const { disk } = await journalOf(12, SMALL);
         disk.delete(filePath(missing));
         const error = await rejection(openJournal(disk));
-        expect(error.message).toContain(`${filePath(missing)} is damaged at byte 0: the file is missing`);
+        expect(error.message).toContain(`${filePath(missing)} is corrupt at byte 0: the file is missing`);
       }
     });
 
@@ -236,21 +236,23 @@ describe('damage to synced bytes is refused, naming file and position (B3, I23)'
       const { disk } = await journalOf(12, SMALL);
       disk.flipBit(filePath(2), 20);
       const error = await rejection(openJournal(disk));
-      expect(error.message).toContain(`${filePath(2)} is damaged at byte 0`);
+      expect(error.message).toContain(`${filePath(2)} is corrupt at byte 0`);
     });
 
     it('a file under the name of another', async () => {
       const { disk } = await journalOf(12, SMALL);
       disk.overwrite(filePath(2), disk.bytes(filePath(1)));
       const error = await rejection(openJournal(disk));
-      expect(error.message).toContain(`${filePath(2)} is damaged at byte 0: the header is that of file 1`);
+      expect(error.message).toContain(
+        `${filePath(2)} is corrupt at byte 0: the header belongs to journal file 1`,
+      );
     });
   });
 
   it('a bad header of a last file that holds entries', async () => {
     const { disk } = await journalOf(2);
     disk.flipBit(filePath(1), 30);
-    expect((await rejection(openJournal(disk))).message).toContain(`${filePath(1)} is damaged at byte 0`);
+    expect((await rejection(openJournal(disk))).message).toContain(`${filePath(1)} is corrupt at byte 0`);
   });
 
   it('a journal of another incarnation', async () => {

@@ -185,17 +185,17 @@ describe('rules of submission', () => {
   it('a term goes before its entries (B13), and never falls', async () => {
     const { journal } = await freshJournal();
     const writer = new GroupWriter(journal, 1);
-    expect(() => writer.append(entry(1, 1))).toThrow('a term is submitted before its entries');
+    expect(() => writer.append(entry(1, 1))).toThrow('a term must be submitted before its entries');
     writer.state(5);
-    expect(() => writer.state(4)).toThrow('a term never falls');
+    expect(() => writer.state(4)).toThrow('the term must not decrease');
   });
 
   it('a vote is never changed within a term (B11)', async () => {
     const { journal } = await freshJournal();
     const writer = new GroupWriter(journal, 1);
     writer.state(5, 'b1');
-    expect(() => writer.state(5, 'b2')).toThrow('a vote is never changed within a term');
-    expect(() => writer.state(5)).toThrow('a vote is never changed within a term');
+    expect(() => writer.state(5, 'b2')).toThrow('the vote must not change within a term');
+    expect(() => writer.state(5)).toThrow('the vote must not change within a term');
     writer.state(6, 'b2');
   });
 
@@ -205,7 +205,7 @@ describe('rules of submission', () => {
     writer.state(1);
     writer.append(entry(1, 1), entry(2, 1));
     writer.state(1, undefined, 2);
-    expect(() => writer.append(entry(2, 1))).toThrow('a committed entry is never replaced');
+    expect(() => writer.append(entry(2, 1))).toThrow('a committed entry must not be overwritten');
   });
 
   it('a commit hint is lowered to what was submitted before, as a torn tail may cut the rest', async () => {
@@ -226,7 +226,7 @@ describe('rules of submission', () => {
     writer.state(1);
     writer.log.append([entry(1, 1)]);
     expect(() => journal.submit([{ kind: 'entries', group: writer.group, entries: [entry(1, 1)] }])).toThrow(
-      'submitted as they were appended',
+      'submitted in the order they were appended',
     );
   });
 
@@ -236,7 +236,9 @@ describe('rules of submission', () => {
     const writer = new GroupWriter(journal, 1);
     writer.state(1);
     writer.append(entry(1, 1, new Uint8Array(9000)));
-    expect(() => writer.append(entry(2, 1, new Uint8Array(1000)))).toThrow('callers bound what is pending');
+    expect(() => writer.append(entry(2, 1, new Uint8Array(1000)))).toThrow(
+      'pending journal bytes must not exceed the limit',
+    );
   });
 
   it('what is durable is not pending any more', async () => {
@@ -306,7 +308,7 @@ describe('files', () => {
       writer.append(entry(1, 1));
     }
     dropped.drop();
-    expect(() => dropped.state(2)).toThrow('a group has a log before');
+    expect(() => dropped.state(2)).toThrow('a Raft group must have a log before');
     await settle();
     disk.crash(() => false);
     const { groups } = await openJournal(disk);

@@ -84,9 +84,9 @@ describe('reading', () => {
 
   it('outside the log is a defect', async () => {
     const { log } = await writtenLog(0, ['a']);
-    expect(() => log.entries(asLogIndex(0), asLogIndex(1), 1)).toThrow('reading inside the log');
-    expect(() => log.entries(asLogIndex(1), asLogIndex(3), 1)).toThrow('reading inside the log');
-    expect(() => log.termAt(asLogIndex(2))).toThrow('outside the log');
+    expect(() => log.entries(asLogIndex(0), asLogIndex(1), 1)).toThrow('a read must be within the log');
+    expect(() => log.entries(asLogIndex(1), asLogIndex(3), 1)).toThrow('a read must be within the log');
+    expect(() => log.termAt(asLogIndex(2))).toThrow('a term lookup must be within the log');
     expect(log.termAt(asLogIndex(0))).toBe(0);
   });
 });
@@ -135,8 +135,8 @@ describe('truncation', () => {
 
   it('takes no gap, and no falling term', async () => {
     const { log } = await writtenLog(0, ['a']);
-    expect(() => log.append([entry(3, 1)])).toThrow('a log has no gaps');
-    expect(() => log.append([entry(2, 0)])).toThrow('terms never fall');
+    expect(() => log.append([entry(3, 1)])).toThrow('log entries must be contiguous');
+    expect(() => log.append([entry(2, 0)])).toThrow('terms must not decrease');
   });
 });
 
@@ -146,19 +146,19 @@ describe('damage found by a cold read (B3)', () => {
     const position = Buffer.from(disk.bytes(filePath(1))).indexOf('payload');
     const inode = disk.inode(filePath(1));
     inode.visible[position] = 0;
-    expect(logText.bind(undefined, log)).toThrow('entry 2 of group 1 is not there any more');
+    expect(logText.bind(undefined, log)).toThrow('entry 2 of Raft group 1 is missing or invalid');
     const error = await rejection(log.readEntries(asLogIndex(2), asLogIndex(3), 1));
     expect(error).toMatchObject({ reason: 'STORAGE_CORRUPT', metadata: { file: filePath(1) } });
     await settle();
     expect(reports.failed).toHaveLength(1);
     expect(journal.failure).toMatchObject({ reason: 'STORAGE_CORRUPT' });
-    expect(() => writer.append(entry(4, 1))).toThrow('is damaged');
+    expect(() => writer.append(entry(4, 1))).toThrow('is corrupt');
   });
 
   it('a file cut short is damage too', async () => {
     const { disk, log } = await writtenLog(0, ['a', 'b']);
     const inode = disk.inode(filePath(1));
     inode.visible = inode.visible.slice(0, 4200);
-    expect(() => logText(log)).toThrow('is damaged at byte');
+    expect(() => logText(log)).toThrow('is corrupt at byte');
   });
 });
