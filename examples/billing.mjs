@@ -1,4 +1,4 @@
-// A topic with a configuration, headers, a tombstone, and a consumer group that commits what it has done.
+// Demonstrates topic configs, record headers, a tombstone, and a consumer group that commits its offsets.
 import { startCluster } from 'bellwether/testing';
 
 const cluster = await startCluster({ brokers: 3 });
@@ -13,7 +13,7 @@ try {
   await producer.sendAll('bills', [
     { key: 'customer-1', value: 'tea', headers: [{ key: 'trace', value: 'a1' }] },
     { key: 'customer-2', value: 'coffee' },
-    { key: 'customer-1', value: null }, // A tombstone: customer-1 has no bill any more.
+    { key: 'customer-1', value: null }, // A null value is a tombstone, which deletes the bill of customer-1.
   ]);
   await producer.close();
 
@@ -26,12 +26,12 @@ try {
     const trace = headers.map((header) => ` (${header.key} ${text(header.value)})`).join('');
     console.log(`${offset}: ${text(key)} has ${text(value)}${trace}`);
     if (offset === 1) {
-      await first.commit(); // Up to this record, and with it.
+      await first.commit(); // Commits all delivered records, including the current one.
       break;
     }
   }
 
-  console.log('another consumer of the group goes on:');
+  console.log('a second consumer resumes at the committed offset:');
   for await (const { offset, key, value } of consumer()) {
     console.log(`${offset}: ${text(key)} has ${text(value)}`);
   }

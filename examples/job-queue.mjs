@@ -1,14 +1,17 @@
-// A job queue: workers share the partitions, and one that dies is replaced at the first job that it has not finished.
+// A job queue with manual partition assignment. When a worker stops, its replacement resumes at the first
+// uncommitted job.
 import { startCluster } from 'bellwether/testing';
 
 const PARTITIONS = 4;
 
-/** Works on some partitions until `signal` aborts. A job counts as done when its offset is committed. */
+/**
+ * Processes jobs from the given partitions until `signal` is aborted. A job is done when its offset is committed.
+ */
 async function work(client, name, partitions, signal, done) {
   const consumer = client.consumer({
     partitions: partitions.map((partition) => ({ topic: 'jobs', partition })),
     group: `workers of ${partitions}`,
-    generation: 'claim', // A worker that was replaced, and does not know it yet, cannot set the offsets back.
+    generation: 'claim', // Fences the previous worker, so that its commits cannot rewind the offsets.
     signal,
   });
   for await (const job of consumer) {
@@ -50,7 +53,7 @@ try {
 
   const jobs = new Set(done.map(({ job }) => job));
   console.log(
-    `${done.length} jobs done, ${jobs.size} different ones, by ${new Set(done.map(({ name }) => name)).size} workers`,
+    `${done.length} jobs done, ${jobs.size} unique, by ${new Set(done.map(({ name }) => name)).size} workers`,
   );
 } finally {
   await cluster.stop();

@@ -1,15 +1,17 @@
-// A test of your own code against a real cluster, whose leader dies: node --test examples/killed-leader.test.mjs
+// Tests application code against a real cluster during a leader failure.
+//
+// Usage: node --test examples/killed-leader.test.mjs
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startCluster } from 'bellwether/testing';
 
-/** The code under test: stores orders, and tells how many there are. */
+/** The code under test, which stores orders and counts them. */
 const ordersOf = (client, producer) => ({
   add: (order) => producer.send('orders', { value: JSON.stringify(order) }),
   count: async () => (await client.listOffsets({ topic: 'orders', partition: 0 }, 'latest')).offset,
 });
 
-test('no order is lost when the leader dies', async (context) => {
+test('no order is lost when the leader fails', async (context) => {
   const cluster = await startCluster({ brokers: 3 });
   context.after(() => cluster.stop());
   const client = await cluster.client();

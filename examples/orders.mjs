@@ -1,8 +1,8 @@
-// Sends orders, reads them back, and goes on over the death of the broker that leads them.
+// Produces orders, kills the partition leader, produces more orders, and then consumes all of them.
 //
 //     node examples/orders.mjs
 //
-// Against a running cluster: connect({ brokers: ['127.0.0.1:7001'] }) instead of startCluster.
+// To use a running cluster, replace startCluster with connect({ brokers: ['127.0.0.1:7001'] }).
 import { startCluster } from 'bellwether/testing';
 
 const cluster = await startCluster({ brokers: 3 });
@@ -12,9 +12,9 @@ try {
 
   const producer = client.producer();
   const { partition, offset } = await producer.send('orders', { key: 'customer-1', value: 'tea' });
-  console.log(`tea is record ${offset} of partition ${partition}`);
+  console.log(`produced tea to partition ${partition} at offset ${offset}`);
 
-  console.log(`killed ${await cluster.killLeader('orders', 0)}, the leader`);
+  console.log(`killed leader ${await cluster.killLeader('orders', 0)}`);
   await producer.sendAll('orders', [{ value: 'coffee' }, { value: 'milk' }]);
   await producer.close();
 

@@ -1,9 +1,9 @@
-// A projection: the state of all accounts, built from a log of events, and kept up to date.
+// Event sourcing: builds account balances from a log of events and updates them incrementally.
 import { startCluster } from 'bellwether/testing';
 
 const accounts = { topic: 'accounts', partition: 0 };
 
-/** Applies every event up to the end of the log, from `offset` on; resolves with where to go on. */
+/** Applies all events from `offset` to the end of the log, and returns the next offset to read. */
 async function project(client, balances, offset) {
   const consumer = client.consumer({ partitions: [{ ...accounts, from: offset }], untilEnd: true });
   for await (const event of consumer) {
@@ -16,22 +16,22 @@ async function project(client, balances, offset) {
 const cluster = await startCluster({ brokers: 3 });
 try {
   const client = await cluster.client();
-  await client.admin.createTopic('accounts', { config: { retention_ms: -1 } }); // Events are the truth: they stay.
+  await client.admin.createTopic('accounts', { config: { retention_ms: -1 } }); // Retain events forever.
   const book = (account, amount) => ({ key: account, value: JSON.stringify({ account, amount }) });
   const producer = client.producer();
   await producer.sendAll('accounts', [book('ann', 100), book('bob', 50), book('ann', -30)]);
 
   const balances = new Map();
   let next = await project(client, balances, 0);
-  console.log(`at ${next}:`, Object.fromEntries(balances));
+  console.log(`balances at offset ${next}:`, Object.fromEntries(balances));
 
   await producer.sendAll('accounts', [book('bob', -20), book('eve', 5)]);
   next = await project(client, balances, next);
-  console.log(`at ${next}:`, Object.fromEntries(balances));
+  console.log(`balances at offset ${next}:`, Object.fromEntries(balances));
 
   const again = new Map();
   await project(client, again, 0);
-  console.log('the same from the beginning:', JSON.stringify([...again]) === JSON.stringify([...balances]));
+  console.log('replay from offset 0 matches:', JSON.stringify([...again]) === JSON.stringify([...balances]));
   await producer.close();
 } finally {
   await cluster.stop();

@@ -1,4 +1,4 @@
-/** Opens a client of the SDK. */
+/** Creates SDK clients. */
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { createAdmin } from './admin/admin.js';
 import { checkList, checkObject } from './base/checked-argument.js';
@@ -20,17 +20,20 @@ import { watchLeadership } from './calls/watch-leadership.js';
 import { useNativeCrc32c } from '../wire/native-crc32c.js';
 
 /**
- * A client of the cluster to which `options.brokers` belong. Lazy: it reaches no broker yet. Connections are made when
- * a call first needs them, so a wrong address shows there, as CONNECTION_FAILED when the time of the call is over.
+ * Creates a client for the cluster that `options.brokers` belong to. Connections are opened lazily by the first
+ * call that needs them, so an unreachable address is reported by that call, as CONNECTION_FAILED after its timeout.
  *
- * @throws BellwetherError INVALID_REQUEST when an address is not HOST:PORT, there is none, or an option is unknown;
- * TLS_FILES_UNUSABLE when a file of `options.tls` cannot be read, or they do not fit together.
+ * @throws BellwetherError INVALID_REQUEST if `brokers` is empty, an address is not HOST:PORT, or an option is
+ * unknown.
+ * @throws BellwetherError TLS_FILES_UNUSABLE if the files in `options.tls` cannot be read or do not match each
+ * other.
  */
 export async function connect(options: ConnectOptions): Promise<BellwetherClient> {
   const names = { brokers: true, timeoutMs: true, tls: true, token: true, onRetry: true } as const;
   checkNames('connect', options, names);
   checkList('brokers', options.brokers);
-  if (options.brokers.length === 0) throw invalidBrokers('brokers must name at least one HOST:PORT');
+  if (options.brokers.length === 0)
+    throw invalidBrokers('brokers must contain at least one HOST:PORT address');
   for (const address of options.brokers) checkAddress(address);
   const timeoutMs = checkedTimeoutMs(options.timeoutMs ?? TIMEOUT_DEFAULT_MS);
   checkListener(options.onRetry);
@@ -41,7 +44,7 @@ export async function connect(options: ConnectOptions): Promise<BellwetherClient
   return clientOf(new Session(options.brokers, timeoutMs, { tls, token, onRetry }));
 }
 
-/** All that a client can do, by its session. */
+/** Creates the public client API on top of a session. */
 export function clientOf(session: Session): BellwetherClient {
   const close = async (): Promise<void> => session.close();
   return {
@@ -73,7 +76,7 @@ function openTls(files: TlsOptions): Promise<Tls> {
   checkNames('tls', files, { ca: true, cert: true, key: true });
   const wrong = Object.entries(files).find(([, path]) => path !== undefined && typeof path !== 'string');
   if (wrong === undefined) return Tls.open(files);
-  const message = `tls.${wrong[0]} must be the path of a file`;
+  const message = `tls.${wrong[0]} must be a file path`;
   throw new BellwetherError('INVALID_REQUEST', message, { metadata: { field: wrong[0] } });
 }
 
@@ -83,10 +86,10 @@ function checkListener(onRetry: unknown): void {
   throw new BellwetherError('INVALID_REQUEST', message, { metadata: { field: 'onRetry' } });
 }
 
-/** What it is stands in no message. */
+/** Validates the token format. The error message omits the token because it is a secret. */
 function checkToken(token: unknown): void {
   if (typeof token === 'string' && /^[!-~]+$/.test(token)) return;
-  const message = 'token must be a text of printable characters, without spaces and line ends';
+  const message = 'token must be a string of printable ASCII characters without spaces or line breaks';
   throw new BellwetherError('INVALID_REQUEST', message, { metadata: { field: 'token' } });
 }
 

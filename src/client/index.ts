@@ -1,4 +1,4 @@
-/** The entry point `bellwether/client`. */
+/** Entry point of `bellwether/client`. */
 export { BellwetherError, isReason } from '../errors/bellwether-error.js';
 export type { Outcome, RetryClass } from '../errors/error-table.js';
 export type { LeaderHint, Reason } from '../errors/bellwether-error.js';

@@ -1,6 +1,6 @@
 /**
- * A whole cluster in this process: a real broker for every name, each with its own gRPC ports on
- * loopback and its own journal in a temporary folder.
+ * Runs a cluster of real brokers in this process. Each broker has its own loopback ports and its own data
+ * directory.
  */
 
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -12,10 +12,13 @@ import type { BellwetherError } from '../errors/bellwether-error.js';
 import { brokerFolder, localCertificates, type UserFiles } from '../security/certificate-folder.js';
 import { bindBroker, type BoundBroker, type LogLevel, type RunningBroker } from '../server/start-broker.js';
 
-/** The brokers live for minutes and write little: short files start faster. */
+/**
+ * Journal preallocation size. Embedded brokers are short-lived and write little, and smaller files speed up
+ * startup.
+ */
 const PREALLOCATE_BYTES = 262_144;
 
-/** Where a broker listens, each HOST:PORT. */
+/** Listener addresses of a broker, each as HOST:PORT. */
 interface Addresses {
   readonly listen: string;
   readonly peerListen: string;
@@ -26,59 +29,66 @@ interface Addresses {
 const FREE: Addresses = { listen: '127.0.0.1:0', peerListen: '127.0.0.1:0', kafkaListen: '127.0.0.1:0' };
 
 export interface EmbeddedClusterOptions {
-  /** Names of the brokers, in order: the first leads the first partition of the first topic. */
+  /** Broker IDs. The first broker leads the first partition of the first topic. */
   readonly brokers: readonly string[];
-  /** Folder for the data, kept afterwards. Default: a temporary one, removed by `close`. */
+  /** Data directory, which is retained after `close`. Defaults to a temporary directory that `close` deletes. */
   readonly data?: string;
-  /** When partitions go back to their preferred leaders. Default: as `bellwether serve`. */
+  /** Leader balancing settings. Defaults to those of `bellwether serve`. */
   readonly leaderBalance?: LeaderBalanceConfig;
-  /** Pause between two looks for records that are past their retention, in milliseconds. Default: as `bellwether serve`. */
+  /** Interval between retention checks in milliseconds. Defaults to that of `bellwether serve`. */
   readonly retentionCheckMs?: number;
-  /** Certificates for the brokers and one user, as `bellwether certs` makes them. Default: without TLS. */
+  /** Whether to enable TLS, with generated certificates for the brokers and one user. Defaults to false. */
   readonly tls?: boolean;
-  /** As `--admins` of `bellwether serve`. */
+  /** Users with the admin permission. Enables authorization, like `bellwether serve --admins`. */
   readonly admins?: readonly string[] | undefined;
-  /** With `tls`: as `bellwether serve --allow-plaintext`. Default false. */
+  /**
+   * Whether to also accept plaintext connections if `tls` is set, like `bellwether serve --allow-plaintext`.
+   * Defaults to false.
+   */
   readonly allowPlaintext?: boolean;
-  /** Partitions of a topic that is created without a number. Default: as `bellwether serve`. */
+  /** Default partition count for new topics. Defaults to that of `bellwether serve`. */
   readonly defaultPartitions?: number;
-  /** Serves HTTP too, with a console that may do so much. Default: without. */
+  /** Access mode of the web console. Setting it enables the HTTP listener, which is disabled by default. */
   readonly console?: 'read' | 'manage';
   readonly log?: (level: LogLevel, message: string, facts?: Readonly<Record<string, unknown>>) => void;
 }
 
 export interface EmbeddedBroker {
   readonly id: string;
-  /** HOST:PORT for clients. */
+  /** Address for gRPC clients, as HOST:PORT. */
   readonly address: string;
-  /** HOST:PORT for the other brokers. */
+  /** Address for inter-broker connections, as HOST:PORT. */
   readonly peerAddress: string;
-  /** HOST:PORT for Kafka's clients. */
+  /** Address for Kafka clients, as HOST:PORT. */
   readonly kafkaAddress: string;
-  /** Where its console is; empty without one. */
+  /** URL of the broker's web console. Empty if the console is disabled. */
   readonly consoleUrl: string;
-  /** Stops this one in order, as SIGTERM does: hands over what it leads, and ends. */
+  /** Performs a controlled shutdown, as on SIGTERM: transfers leadership and then stops the broker. */
   stop(): Promise<void>;
-  /** Stops this one without handing over what it leads. */
+  /** Stops the broker without transferring leadership. */
   kill(): Promise<void>;
-  /** Starts one that was stopped or killed again, at its addresses and on its data; resolves once it takes part. */
+  /**
+   * Restarts a stopped or killed broker with the same addresses and data directory. Resolves when it has rejoined
+   * the cluster.
+   */
   restart(): Promise<void>;
-  /** This one's side of the links to the others. */
+  /** This broker's links to its peers, for injecting network faults. */
   readonly links: RunningBroker['links'];
 }
 
 export interface EmbeddedCluster {
   readonly brokers: readonly EmbeddedBroker[];
-  /** What its clients need, for the user "admin"; undefined without TLS. */
+  /** TLS files for connecting as the user "admin". Undefined if TLS is disabled. */
   readonly tls: UserFiles | undefined;
-  /** Stops all brokers and removes the temporary folder. */
+  /** Stops all brokers and deletes the temporary directory. */
   close(): Promise<void>;
 }
 
 /**
- * Starts the cluster; resolves once every broker stands in the cluster metadata.
+ * Starts the cluster, and resolves when every broker is registered in the cluster metadata.
  *
- * @throws BellwetherError when a broker cannot start; nothing is left behind then.
+ * @throws BellwetherError if a broker fails to start. The other brokers are then stopped and the temporary
+ * directory is deleted.
  */
 export async function startEmbeddedCluster(options: EmbeddedClusterOptions): Promise<EmbeddedCluster> {
   const temporary = options.data === undefined ? await mkdtemp(join(tmpdir(), 'bellwether-')) : undefined;
@@ -131,10 +141,10 @@ export async function startEmbeddedCluster(options: EmbeddedClusterOptions): Pro
 }
 
 /**
- * Starts one broker of a cluster whose others run in other processes, at given addresses and on the data that it has there.
- * Resolves once it takes part.
+ * Starts one broker of a cluster whose other brokers run in other processes, using the given addresses and its
+ * existing data directory. Resolves when the broker has joined the cluster.
  *
- * @throws BellwetherError when it cannot start
+ * @throws BellwetherError if the broker fails to start.
  */
 export async function startEmbeddedBroker(
   options: EmbeddedClusterOptions & { readonly data: string },
@@ -155,12 +165,12 @@ export async function startEmbeddedBroker(
   }
 }
 
-/** Where the certificates of a cluster are that has its data in `data`. */
+/** Returns the certificate directory of a cluster whose data directory is `data`. */
 function certificatesIn(data: string): string {
   return join(data, 'certs');
 }
 
-/** What tells that a broker cannot start; nobody need listen. */
+/** Creates a promise that `fail` rejects when a broker cannot start. It never causes an unhandled rejection. */
 function failure(): { readonly failed: Promise<never>; readonly fail: (error: BellwetherError) => void } {
   let fail: (error: BellwetherError) => void = () => undefined;
   const failed = new Promise<never>((_, reject) => {

@@ -1,4 +1,4 @@
-/** The entry point `bellwether/testing`: a cluster in this process for the tests of a program that uses one. */
+/** Entry point of `bellwether/testing`, which runs an in-process cluster for application tests. */
 import { connect } from '../client/connect.js';
 import { checkedChoice, checkedOption, checkNames } from '../client/base/checked-option.js';
 import type { BellwetherClient, ConnectOptions, TlsOptions } from '../client/types/types.js';
@@ -8,57 +8,75 @@ import { invariant } from '../base/invariant.js';
 import type { EmbeddedBroker, EmbeddedCluster } from './embedded-cluster.js';
 import { BROKERS_MAX } from '../base/limits.js';
 
-/** Options of `startCluster`. */
+/** Options for `startCluster`. */
 export interface TestClusterOptions {
-  /** How many brokers, named n1, n2, ...: 1 to 7. Default 3; a partition outlives one of three. */
+  /**
+   * Number of brokers, from 1 to 7. Their IDs are n1, n2 and so on. Defaults to 3, which tolerates one broker
+   * failure.
+   */
   readonly brokers?: number;
-  /** Brokers that speak TLS, with certificates of their own. Default false. */
+  /** Whether to enable TLS with generated certificates. Defaults to false. */
   readonly tls?: boolean;
 }
 
 /**
- * A running cluster. Every broker is a real one, with its own ports of loopback and its own data in a temporary
- * folder; they share this process, and so its event loop.
+ * A running test cluster of real brokers. Each broker has its own loopback ports and temporary data directory. All
+ * brokers run in this process and share its event loop.
  */
 export interface TestCluster extends AsyncDisposable {
-  /** HOST:PORT for clients of every broker, as `connect` takes them. */
+  /** gRPC address of every broker, as HOST:PORT, for the `brokers` option of `connect`. */
   readonly bootstrap: readonly string[];
-  /** The same for Kafka's own clients, such as kafkajs. */
+  /** Kafka listener address of every broker, as HOST:PORT, for Kafka clients such as kafkajs. */
   readonly kafkaBrokers: readonly string[];
-  /** With TLS: the CA, and the certificate of a user "admin", as `connect` takes them; `client` uses them by itself. */
+  /**
+   * CA and client certificate of the user "admin", for the `tls` option of `connect`. `client` applies them
+   * automatically. Undefined if TLS is disabled.
+   */
   readonly tls: TlsOptions | undefined;
-  /** Names of the brokers that run, in order. */
+  /** IDs of the running brokers, in order. */
   readonly brokers: readonly string[];
-  /** A client of this cluster, which `stop` closes. */
+  /** Creates a client for this cluster. `stop` closes it. */
   client(options?: Omit<ConnectOptions, 'brokers'>): Promise<BellwetherClient>;
-  /** Stops one broker at once, without handing over. What it had acknowledged is on the others. */
+  /**
+   * Stops a broker immediately, without transferring leadership. Committed records remain available on the other
+   * replicas.
+   */
   kill(broker: string): Promise<void>;
   /**
-   * Starts a broker that was killed again, at its addresses and on its data. Resolves once it stands in the cluster
-   * again; it catches up from then on, and leads nothing at first.
+   * Restarts a killed broker with the same addresses and data directory. Resolves when the broker has rejoined the
+   * cluster. It then catches up, and initially leads no partitions.
    *
-   * @throws BellwetherError INVALID_REQUEST when it runs, or a link of it is cut: `heal` first.
+   * @throws BellwetherError INVALID_REQUEST if the broker is running, or if one of its links is cut. Call `heal` to
+   * restore links.
    */
   restart(broker: string): Promise<void>;
-  /** Kills the broker that leads a partition, and resolves with its name; another one leads soon. */
+  /**
+   * Kills the leader of a partition and resolves with its broker ID. The remaining replicas then elect a new
+   * leader.
+   */
   killLeader(topic: string, partition: number): Promise<string>;
   /**
-   * Cuts a broker off from all others; clients still reach it. It stops leading, and refuses writes, as a broker does
-   * behind a broken switch. (A broker that shares the process cannot be halted like one under SIGSTOP.)
+   * Simulates a network partition between a broker and all of its peers. Clients can still reach the broker, but it
+   * steps down as leader and rejects writes. This is the closest equivalent to SIGSTOP, which cannot be applied to
+   * an in-process broker.
    */
   isolate(broker: string): void;
-  /** Cuts the link between two brokers, both ways. */
+  /** Cuts the link between two brokers in both directions. */
   cut(one: string, other: string): void;
-  /** Mends every link. */
+  /** Restores all links that `isolate` or `cut` has cut. */
   heal(): void;
-  /** Closes the clients, stops the brokers and removes their folder. Idempotent. `await using` calls it too. */
+  /**
+   * Closes the clients, stops the brokers and deletes their data. This method is idempotent, and `await using`
+   * calls it automatically.
+   */
   stop(): Promise<void>;
 }
 
 /**
- * Starts a cluster; resolves once every broker is ready. End it with `stop`, or nothing ends the process.
+ * Starts a test cluster and resolves when every broker is ready. The cluster keeps the process alive until `stop`
+ * is called.
  *
- * @throws BellwetherError INVALID_REQUEST when `brokers` is out of its bounds, or an option is unknown.
+ * @throws BellwetherError INVALID_REQUEST if `brokers` is out of range or an option is unknown.
  */
 export async function startCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   checkNames('startCluster', options, { brokers: true, tls: true });
@@ -90,11 +108,11 @@ function testCluster(cluster: EmbeddedCluster): TestCluster {
     await brokerOf(cluster, broker).kill();
   };
   const restart: TestCluster['restart'] = async (broker) => {
-    if (stopping !== undefined) throw refused('the cluster was stopped');
+    if (stopping !== undefined) throw refused('the cluster has been stopped');
     const known = cluster.brokers.find(({ id }) => id === broker);
-    if (known === undefined) throw refused(`there is no broker ${broker}`);
-    if (running.includes(broker)) throw refused(`broker ${broker} runs already`);
-    if (links.isCut(broker)) throw refused(`a link of broker ${broker} is cut: heal() first`);
+    if (known === undefined) throw refused(`broker ${broker} does not exist`);
+    if (running.includes(broker)) throw refused(`broker ${broker} is already running`);
+    if (links.isCut(broker)) throw refused(`a link of broker ${broker} is cut: call heal() first`);
     await known.restart();
     const ids = cluster.brokers.map(({ id }) => id);
     running.splice(0, running.length, ...ids.filter((id) => id === broker || running.includes(id)));
@@ -141,7 +159,7 @@ function testCluster(cluster: EmbeddedCluster): TestCluster {
   };
 }
 
-/** The links between the brokers, and which of them are cut. */
+/** Tracks which inter-broker links are cut. */
 class Links {
   readonly #cluster: EmbeddedCluster;
   readonly #cuts: [string, string][] = [];
@@ -170,14 +188,14 @@ class Links {
 
 function brokerOf(cluster: EmbeddedCluster, name: string): EmbeddedBroker {
   const broker = cluster.brokers.find(({ id }) => id === name);
-  invariant(broker !== undefined, 'the broker is one of the cluster', { name });
+  invariant(broker !== undefined, 'the broker belongs to the cluster', { name });
   return broker;
 }
 
 function indexOf(running: readonly string[], broker: string): number {
   const index = running.indexOf(broker);
   if (index >= 0) return index;
-  throw refused(`no broker ${broker} runs here: ${running.join(', ')}`);
+  throw refused(`broker ${broker} is not running; running brokers: ${running.join(', ')}`);
 }
 
 function refused(message: string): BellwetherError {

@@ -281,7 +281,7 @@ it('a value whose name is misspelt is no tombstone', async () => {
 it('text is shown with its quotes', async () => {
   const client = await startClient([(await leader()).address]);
   const error = await rejection(client.metadata([], untyped('{"timeoutMs":"5"}')));
-  expect(error.message).toBe("timeoutMs must be a whole number from 1 to 3600000, got '5'");
+  expect(error.message).toBe("timeoutMs must be an integer from 1 to 3600000, got '5'");
 });
 
 it('how many partitions and replicas a topic gets is a number', async () => {

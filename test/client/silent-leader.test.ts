@@ -97,7 +97,7 @@ describe('a leader that hangs, with the default deadline', () => {
     const error = await soon(rejection(client.produce(ORDERS, ONE_RECORD)));
     expect([error.reason, error.outcome]).toEqual(['LEADERSHIP_LOST', 'UNKNOWN']);
     expect(error.message).toContain(old.address);
-    expect(error.message).toContain('may or may not be in its log');
+    expect(error.message).toContain('may or may not have been applied');
     expect(error.leaderHint).toMatchObject({ address: next.address, term: 2 });
     expect(next.count('produce')).toBe(0); // Sending it again would be the caller's decision.
     expect(await client.produce(ORDERS, ONE_RECORD)).toMatchObject({ term: 2 });

@@ -119,7 +119,7 @@ describe('startEmbeddedCluster', () => {
     const error = await refusal({ data, brokers: ['n1'] });
     expect(error).toMatchObject({
       reason: 'DATA_DIRECTORY_UNUSABLE',
-      metadata: { found: 'an entry: kind 77' },
+      metadata: { found: 'a log entry: kind 77' },
     });
     expect(await contentOf(data)).toEqual(before);
   });

@@ -1,4 +1,4 @@
-/** SDK calls that administer topics and describe the cluster; those about brokers are in broker-admin.ts. */
+/** Admin client calls for topics and cluster state. Calls for brokers and replicas are in broker-admin.ts. */
 import { AdminServiceService } from '../../../gen/bellwether/v1/admin_service.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { INT32_MAX } from '../../base/limits.js';
@@ -19,18 +19,18 @@ import { alterTopicConfig, describeTopic, toWireConfig } from './topic-config.js
 import type { Admin, CallOptions, PartitionRef, TopicSummary, TransferOptions } from '../types/types.js';
 import { createUserAdmin } from './user-admin.js';
 
-/** Topics asked for in one call of ListTopics. */
+/** Number of topics to request per ListTopics page. */
 const PAGE_SIZE = 10_000;
 
-/** Pages read at most: a million topics. */
+/** Maximum number of ListTopics pages to read, which allows one million topics. */
 const PAGES_MAX = 100;
 
-/** The admin calls of one client. Creating and deleting are not sent again when in doubt. */
+/** Creates the admin client. Topic creation and deletion are not retried if their outcome is unknown. */
 export function createAdmin(session: Session): Admin {
   return {
     async createTopic(topic, options) {
       checkText('topic', topic);
-      const { partitions = 0, replicationFactor = 0, config = {} } = options ?? {}; // 0 is "the broker's default".
+      const { partitions = 0, replicationFactor = 0, config = {} } = options ?? {}; // 0 selects the broker's default.
       const wireConfig = toWireConfig('config', config);
       checkedOption('partitions', partitions, 0, INT32_MAX);
       checkedOption('replicationFactor', replicationFactor, 0, INT32_MAX);
@@ -81,7 +81,7 @@ export function createAdmin(session: Session): Admin {
   };
 }
 
-/** Reads all pages, each within what is left of the time. */
+/** Lists all topics by reading every page. The call's timeout covers all pages together. */
 export async function listTopics(
   session: Session,
   options: CallOptions | undefined,
@@ -104,12 +104,12 @@ export async function listTopics(
     pageToken = response.nextPageToken;
     if (pageToken === '') return topics;
   }
-  throw new BellwetherError('INTERNAL', `the list of topics did not end after ${PAGES_MAX} pages`);
+  throw new BellwetherError('INTERNAL', `topic listing exceeded the limit of ${PAGES_MAX} pages`);
 }
 
 /**
- * Hands leadership over, to `options.target` or the best follower. Sent again in doubt only when that cannot move
- * it twice: with a target, or with the term that is expected.
+ * Transfers leadership to `options.target` or the most suitable follower. A request with an unknown outcome is
+ * retried only if it has a target or an expected term, because otherwise a retry could move leadership twice.
  */
 async function transferLeadership(
   session: Session,

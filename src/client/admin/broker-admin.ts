@@ -1,4 +1,4 @@
-/** SDK calls about which brokers are in the cluster, where replicas are, and what is deleted of a log. */
+/** Admin client calls for cluster membership, replica reassignment and record deletion. */
 import { AdminServiceService } from '../../../gen/bellwether/v1/admin_service.js';
 import { checkRef, checkText, checkTexts } from '../base/checked-argument.js';
 import { checkedOption } from '../base/checked-option.js';
@@ -16,10 +16,13 @@ type ReplicaAdmin = Pick<
   'reassignPartition' | 'cancelReassignment' | 'listReassignments' | 'describeReplication' | 'deleteRecords'
 >;
 
-/** Stands for the high watermark, as in Kafka. */
+/** Sentinel offset that selects the high watermark in a DeleteRecords request, as in Kafka. */
 const HIGH_WATERMARK = -1;
 
-/** Calls about brokers. All changes may be sent again when in doubt: each says what should be. */
+/**
+ * Creates the admin calls for brokers. Membership changes are idempotent, so they are retried if the outcome is
+ * unknown.
+ */
 export function createBrokerAdmin(session: Session): BrokerAdmin {
   return {
     async listBrokers(options) {
@@ -59,7 +62,10 @@ export function createBrokerAdmin(session: Session): BrokerAdmin {
   };
 }
 
-/** Calls about replicas. A cancellation is not sent again when in doubt: it could end a later reassignment. */
+/**
+ * Creates the admin calls for replicas. A cancellation with an unknown outcome is not retried, because the retry
+ * could cancel a later reassignment.
+ */
 export function createReplicaAdmin(session: Session): ReplicaAdmin {
   return {
     async reassignPartition(ref, replicas, options) {
@@ -106,7 +112,10 @@ export function createReplicaAdmin(session: Session): ReplicaAdmin {
   };
 }
 
-/** Deletes up to a fixed offset; "all" means something else each time, so it is sent once only. */
+/**
+ * Deletes the records before an offset. A 'latest' request with an unknown outcome is not retried, because the
+ * retry could delete newer records.
+ */
 async function deleteRecords(
   session: Session,
   ref: PartitionRef,

@@ -1,4 +1,7 @@
-/** SDK calls whose answer is in parts, one at each broker: what it knows of the partitions that it leads. */
+/**
+ * Admin client calls that query every broker and merge the responses, because each broker reports only on the
+ * partitions that it leads.
+ */
 import { AdminServiceService } from '../../../gen/bellwether/v1/admin_service.js';
 import {
   type GroupSummary as WireSummary,
@@ -18,7 +21,7 @@ import type { LogSummary } from '../types/types-cluster.js';
 import type { GroupDescription, GroupSummary } from '../types/types-offsets.js';
 import { isInternal } from '../routing/metadata-cache.js';
 
-/** The groups of all partitions, by name. */
+/** Lists all consumer groups, sorted by name. */
 export async function listGroups(
   session: Session,
   options: CallOptions | undefined,
@@ -37,7 +40,7 @@ export async function listGroups(
     const known = groups.get(group);
     groups.set(group, {
       group,
-      // Only its coordinator says one, and a group that has never had members has none.
+      // Only the group coordinator reports a state. A group that has never had members has none.
       state: state || (known?.state ?? 'Empty'),
       memberCount: (known?.memberCount ?? 0) + memberCount,
       partitionCount: (known?.partitionCount ?? 0) + partitionCount,
@@ -48,7 +51,11 @@ export async function listGroups(
   return [...groups.values()].sort((a, b) => (a.group < b.group ? -1 : 1));
 }
 
-/** Who the members of a group are, and what it has committed. @throws BellwetherError GROUP_NOT_FOUND */
+/**
+ * Returns the members and committed offsets of a consumer group.
+ *
+ * @throws BellwetherError GROUP_NOT_FOUND
+ */
 export async function describeGroup(
   session: Session,
   group: string,
@@ -79,11 +86,11 @@ export async function describeGroup(
 }
 
 export function groupNotFound(group: string): BellwetherError {
-  const message = `there is no consumer group ${group}: it has no members, and has committed nothing`;
+  const message = `consumer group ${group} does not exist: it has no members and no committed offsets`;
   return new BellwetherError('GROUP_NOT_FOUND', message, { metadata: { group } });
 }
 
-/** How much each partition of a topic holds; one without a leader is left out. */
+/** Returns the log size and offset range of each partition of a topic. Partitions without a leader are omitted. */
 export async function describeLogs(
   session: Session,
   topic: string,
@@ -93,7 +100,7 @@ export async function describeLogs(
   const answers = await ofEveryBroker(session, options, 'describeLogs', (ask) =>
     ask(AdminServiceService.describeLogs, { topic }),
   );
-  // A leader that does not know yet that it was replaced answers as well: the later term counts.
+  // A stale leader can also report the partition, so the response with the highest term wins.
   const logs = answers.flatMap((answer) => answer.logs).sort((a, b) => a.term - b.term);
   const byPartition = new Map(logs.map((log) => [log.partition, log]));
   return [...byPartition.values()]
@@ -105,7 +112,9 @@ export async function describeLogs(
 
 type Ask = <Request, Response>(method: UnaryMethod<Request, Response>, request: Request) => Promise<Response>;
 
-/** Asks all brokers that are heard, at the same time; and all of them again when one fails meanwhile. */
+/**
+ * Runs `work` against all live brokers concurrently. If one fails with a retriable error, retries on all brokers.
+ */
 export async function ofEveryBroker<Answer>(
   session: Session,
   options: CallOptions | undefined,

@@ -1,4 +1,4 @@
-/** SDK call that asks every broker whether it can take part in commits. */
+/** Admin client call that checks the readiness of every broker. */
 import {
   AdminServiceService,
   type DescribeHealthResponse,
@@ -11,7 +11,7 @@ import type { Session } from '../routing/session.js';
 import type { Admin, CallOptions } from '../types/types.js';
 import type { BrokerHealth, UnreadyReason } from '../types/types-cluster.js';
 
-/** What one broker may take to answer, in milliseconds: one that takes longer serves nobody. */
+/** Timeout for one broker's health response, in milliseconds. A slower broker is reported as unreachable. */
 const ANSWER_MS_MAX = 2_000;
 
 const REASONS: Readonly<Record<number, UnreadyReason>> = {
@@ -30,7 +30,7 @@ export function createHealthAdmin(session: Session): Pick<Admin, 'describeHealth
   return { describeHealth: (options) => describeHealth(session, options) };
 }
 
-/** All brokers are asked at the same time; which there are, any broker tells. */
+/** Fetches the broker list from any broker, and then queries all brokers concurrently. */
 async function describeHealth(session: Session, options: CallOptions | undefined): Promise<BrokerHealth[]> {
   const { brokers } = await session.call({
     method: AdminServiceService.listBrokers,
@@ -56,11 +56,11 @@ async function healthOf(
     causes: [{ reason: 'UNREACHABLE', message }],
     warnings: [],
   });
-  if (address === '') return unreachable('it has not started yet');
+  if (address === '') return unreachable('the broker has not started yet');
   try {
     const answer = await session.ask(address, AdminServiceService.describeHealth, {}, timeoutMs);
     if (answer.broker === broker) return toHealth(address, answer);
-    return unreachable(`${answer.broker} answers at its address`);
+    return unreachable(`its address is in use by broker ${answer.broker}`);
   } catch (error) {
     return unreachable(fromServiceError(error).message);
   }

@@ -1,4 +1,4 @@
-/** SDK calls that read and change the configuration of topics. */
+/** Admin client calls that describe and alter topic configs. */
 import {
   AdminServiceService,
   TopicConfigSource as WireSource,
@@ -16,10 +16,10 @@ import type {
   TopicDescription,
 } from '../types/types-topic-config.js';
 
-/** The least of all values: without limit. */
+/** Lowest valid config value, which means unlimited. */
 const NO_LIMIT = -1;
 
-/** Describes one topic with its configuration. */
+/** Returns the partitions and configs of a topic. */
 export async function describeTopic(
   session: Session,
   topic: string,
@@ -36,7 +36,7 @@ export async function describeTopic(
   return { ...toTopic(response.topic), config: response.config.map(toEntry) };
 }
 
-/** Sets and resets entries; sent again it changes nothing more. */
+/** Sets or resets topic configs. The request is idempotent. */
 export async function alterTopicConfig(
   session: Session,
   topic: string,
@@ -59,10 +59,10 @@ export async function alterTopicConfig(
 }
 
 /**
- * Brokers know the names, and the bounds of each.
+ * Converts topic configs to their wire format. The broker validates the names and the range of each value.
  *
- * @param field what the argument is called
- * @throws BellwetherError INVALID_REQUEST, naming the field, unless every value is a whole number from -1
+ * @param field Argument name to use in error messages.
+ * @throws BellwetherError INVALID_REQUEST if a value is not an integer of at least -1.
  */
 export function toWireConfig(field: string, config: TopicConfig): Record<string, string> {
   checkObject(field, config);

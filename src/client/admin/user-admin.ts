@@ -1,4 +1,6 @@
-/** SDK calls about users. What says how something shall be may be sent again when in doubt. */
+/**
+ * Admin client calls for users, tokens and grants. Only the idempotent calls are retried if the outcome is unknown.
+ */
 import { UserServiceService } from '../../../gen/bellwether/v1/user_service.js';
 import type { Grant as WireGrant } from '../../../gen/bellwether/v1/user_service.js';
 import type { UnaryMethod } from '../network/call.js';

@@ -1,18 +1,20 @@
-/** The options that every call takes, and their bounds. */
+/** Defaults and validation for the options that every call accepts. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { checkNames, shown } from './checked-option.js';
 import type { CallOptions } from '../types/types-base.js';
 
-/** Bound of a call in milliseconds when neither the call nor the client names one. */
+/** Call timeout in milliseconds if neither the call nor the client sets one. */
 export const TIMEOUT_DEFAULT_MS = 10_000;
 
-/** Greatest bound of a call in milliseconds: an hour. */
+/** Maximum call timeout in milliseconds (1 hour). */
 export const TIMEOUT_MAX_MS = 3_600_000;
 
 /**
- * @param path of the method, such as `/bellwether.v1.LogService/Fetch`
- * @param names the options that the method has beside those of every call
- * @throws BellwetherError INVALID_REQUEST for an option that there is not
+ * Validates the option names of a call.
+ *
+ * @param path gRPC method path, such as `/bellwether.v1.LogService/Fetch`.
+ * @param names Options that the method accepts in addition to `timeoutMs`.
+ * @throws BellwetherError INVALID_REQUEST if an option is unknown.
  */
 export function checkCallOptions(
   path: string,
@@ -24,12 +26,12 @@ export function checkCallOptions(
   checkNames(name.charAt(0).toLowerCase() + name.slice(1), options, { timeoutMs: true, ...names });
 }
 
-/** @throws BellwetherError INVALID_REQUEST unless `timeoutMs` is a whole number from 1 to an hour. */
+/** @throws BellwetherError INVALID_REQUEST if `timeoutMs` is not an integer between 1 ms and 1 hour. */
 export function checkedTimeoutMs(timeoutMs: number): number {
   if (Number.isInteger(timeoutMs) && timeoutMs >= 1 && timeoutMs <= TIMEOUT_MAX_MS) return timeoutMs;
   throw new BellwetherError(
     'INVALID_REQUEST',
-    `timeoutMs must be a whole number from 1 to ${TIMEOUT_MAX_MS}, got ${shown(timeoutMs)}`,
+    `timeoutMs must be an integer from 1 to ${TIMEOUT_MAX_MS}, got ${shown(timeoutMs)}`,
     { metadata: { field: 'timeoutMs', max: String(TIMEOUT_MAX_MS) } },
   );
 }

@@ -1,37 +1,44 @@
-/** The arguments of the SDK's methods, checked before anything is sent: plain JavaScript is held to the types too. */
+/**
+ * Runtime validation of SDK method arguments. It reports type errors to JavaScript callers before a request is
+ * sent.
+ */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { checkedOption, isObject, shown } from './checked-option.js';
 import type { PartitionRef } from '../types/types-base.js';
 import { INT32_MAX } from '../../base/limits.js';
 
 /**
- * @param field what the argument is called
- * @throws BellwetherError INVALID_REQUEST, naming the field, unless `ref` has a topic and a partition from 0
+ * Validates a partition reference.
+ *
+ * @param field Argument name to report in the error metadata.
+ * @throws BellwetherError INVALID_REQUEST if `ref` lacks a topic name or a non-negative partition number.
  */
 export function checkRef(ref: PartitionRef, field = 'ref'): void {
-  if (!isObject(ref)) throw invalid(field, 'a partition must be { topic, partition }', ref);
+  if (!isObject(ref))
+    throw invalid(field, 'a partition must be an object of the form { topic, partition }', ref);
   checkText('topic', ref.topic);
   checkedOption('partition', ref.partition, 0, INT32_MAX);
 }
 
-/** @throws BellwetherError INVALID_REQUEST, naming the field, unless `text` is text, of at least one character */
+/** @throws BellwetherError INVALID_REQUEST if `text` is not a non-empty string. */
 export function checkText(field: string, text: string): void {
-  if (typeof text !== 'string' || text === '') throw invalid(field, `${field} must be text`, text);
+  if (typeof text !== 'string' || text === '')
+    throw invalid(field, `${field} must be a non-empty string`, text);
 }
 
-/** @throws BellwetherError INVALID_REQUEST, naming the field, unless `list` is an array */
+/** @throws BellwetherError INVALID_REQUEST if `list` is not an array. */
 export function checkList(field: string, list: readonly unknown[]): void {
   const given: unknown = list;
   if (!Array.isArray(given)) throw invalid(field, `${field} must be an array`, given);
 }
 
-/** @throws BellwetherError INVALID_REQUEST, naming the field, unless `texts` is an array of texts */
+/** @throws BellwetherError INVALID_REQUEST if `texts` is not an array of non-empty strings. */
 export function checkTexts(field: string, texts: readonly string[]): void {
   checkList(field, texts);
   for (const [index, text] of texts.entries()) checkText(`${field}[${index}]`, text);
 }
 
-/** @throws BellwetherError INVALID_REQUEST, naming the field, unless `value` is an object */
+/** @throws BellwetherError INVALID_REQUEST if `value` is not an object. */
 export function checkObject(field: string, value: object): void {
   if (!isObject(value)) throw invalid(field, `${field} must be an object`, value);
 }

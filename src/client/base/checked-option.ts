@@ -1,18 +1,20 @@
-/** What a caller gives, checked: plain JavaScript is held to the types too. */
+/** Runtime validation of SDK options, for JavaScript callers that have no compile-time type checks. */
 import { inspect } from 'node:util';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 
-/** @throws BellwetherError INVALID_REQUEST, naming the option, unless `value` is a whole number in the bounds. */
+/** @throws BellwetherError INVALID_REQUEST if `value` is not an integer from `min` to `max`. */
 export function checkedOption(field: string, value: number, min: number, max: number): number {
   if (Number.isInteger(value) && value >= min && value <= max) return value;
   throw new BellwetherError(
     'INVALID_REQUEST',
-    `${field} must be a whole number from ${min} to ${max}, got ${shown(value)}`,
+    `${field} must be an integer from ${min} to ${max}, got ${shown(value)}`,
     { metadata: { field, min: String(min), max: String(max) } },
   );
 }
 
-/** @throws BellwetherError INVALID_REQUEST, with what is allowed, unless `value` is one of `allowed`. */
+/**
+ * @throws BellwetherError INVALID_REQUEST if `value` is not one of `allowed`. The error lists the allowed values.
+ */
 export function checkedChoice<Choice>(field: string, value: Choice, allowed: readonly Choice[]): Choice {
   if (allowed.includes(value)) return value;
   const list = allowed.map(shown).join(', ');
@@ -22,11 +24,11 @@ export function checkedChoice<Choice>(field: string, value: Choice, allowed: rea
 }
 
 /**
- * Holds plain JavaScript to the names of the options: one that is misspelt would be left at its default in silence.
+ * Rejects unknown option names, so that a misspelled option does not silently fall back to its default.
  *
- * @param whose what the options are of, such as `producer`
- * @param names every option that there is
- * @throws BellwetherError INVALID_REQUEST, with the names that there are
+ * @param owner Name of the method or object that takes the options, such as `producer`.
+ * @param names All valid option names.
+ * @throws BellwetherError INVALID_REQUEST with the list of valid names.
  */
 export function checkNames<Options extends object>(
   whose: string,
@@ -35,26 +37,26 @@ export function checkNames<Options extends object>(
 ): void {
   if (!isObject(options)) {
     const allowed = Object.keys(names).join(', ');
-    const message = `the options of ${whose} must be an object, got ${shown(options)}`;
+    const message = `the options for ${whose} must be an object, got ${shown(options)}`;
     throw new BellwetherError('INVALID_REQUEST', message, { metadata: { field: 'options', allowed } });
   }
   const unknown = Object.keys(options).find((name) => !Object.hasOwn(names, name));
   if (unknown === undefined) return;
   const allowed = Object.keys(names).join(', ');
-  const message = `${whose} has no option ${shown(unknown)}; there are ${allowed}`;
+  const message = `${whose} has no option ${shown(unknown)}; valid options are ${allowed}`;
   throw new BellwetherError('INVALID_REQUEST', message, { metadata: { field: unknown, allowed } });
 }
 
-/** Neither null, nor an array, nor bytes. */
+/** Returns whether `value` is an object other than null, an array or a typed array. */
 export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   const isList = Array.isArray(value) || ArrayBuffer.isView(value);
   return typeof value === 'object' && value !== null && !isList;
 }
 
-/** Longest part of a value in a message, in characters. */
+/** Maximum number of characters of a value to include in an error message. */
 const SHOWN_CHARS_MAX = 80;
 
-/** A value as a message has it. */
+/** Formats a value for an error message. */
 export function shown(value: unknown): string {
   return inspect(value, { depth: 1, breakLength: Infinity }).slice(0, SHOWN_CHARS_MAX);
 }

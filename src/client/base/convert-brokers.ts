@@ -1,4 +1,4 @@
-/** Generated messages about brokers and replicas -> the SDK's public types. */
+/** Converts protobuf messages about brokers and replicas to public SDK types. */
 import { BrokerStatus as WireStatus, MemberRole } from '../../../gen/bellwether/v1/admin_service.js';
 import { FEATURE_LEVEL_FIRST } from '../../base/feature-level.js';
 import type {
@@ -48,7 +48,7 @@ export function toBrokerDescriptions({
   }));
 }
 
-/** A broker of the first release does not say it. */
+/** Returns the reported feature level, or the first level if the broker runs version 0.1.0 and reports none. */
 export function knownLevel(level: number): number {
   return Math.max(level, FEATURE_LEVEL_FIRST);
 }

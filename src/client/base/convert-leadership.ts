@@ -1,4 +1,4 @@
-/** Generated messages about leadership -> the SDK's public types. */
+/** Converts protobuf messages about leadership to public SDK types. */
 import type { TransferLeadershipResponse } from '../../../gen/bellwether/v1/admin_service.js';
 import { LeadershipCause as WireCause } from '../../../gen/bellwether/v1/leadership.js';
 import type {
@@ -52,7 +52,10 @@ const OBSTACLES: Readonly<Record<number, LeadershipObstacle>> = {
   [WireObstacle.BALANCE_PENDING]: 'BALANCE_PENDING',
 };
 
-/** An outcome unknown to this version counts as MOVED: the answer says who leads either way. */
+/**
+ * Failover outcomes by wire value. An unrecognized outcome maps to MOVED, because the response names the leader in
+ * any case.
+ */
 const OUTCOMES: Readonly<Record<number, FailoverResult['outcome']>> = {
   [FailoverOutcome.ALREADY_MOVED]: 'ALREADY_MOVED',
   [FailoverOutcome.WOULD_MOVE]: 'WOULD_MOVE',
@@ -128,7 +131,7 @@ function toTimeline(wire: WireTimeline): LeadershipTimeline {
   return { detectMs, electMs, commitMs, totalMs, blockedMs, firstWriteMs };
 }
 
-/** The wire says "none" with an empty string. */
+/** Converts an empty protobuf string, which means "not set", to undefined. */
 function unlessEmpty(text: string): string | undefined {
   return text === '' ? undefined : text;
 }

@@ -1,6 +1,6 @@
 /**
- * Generated messages <-> the SDK's public types. Generated types never leave this folder. Leadership is in
- * convert-leadership.ts, brokers and replicas in convert-brokers.ts.
+ * Converts between protobuf messages and public SDK types, so that generated types never appear in the public API.
+ * See convert-leadership.ts for leadership, and convert-brokers.ts for brokers and replicas.
  */
 import type { DescribeClusterResponse } from '../../../gen/bellwether/v1/admin_service.js';
 import { Acks as WireAcks } from '../../../gen/bellwether/v1/log_service.js';
@@ -15,9 +15,9 @@ export function toBrokers(brokers: readonly Broker[]): BrokerInfo[] {
   return brokers.map(({ id, address, rack, alive }) => ({ id, address, rack, alive }));
 }
 
-/** @throws BellwetherError INTERNAL when the broker left the topic out. */
+/** @throws BellwetherError INTERNAL if the broker's response does not contain the topic. */
 export function toTopic(topic: TopicMetadata | undefined): TopicInfo {
-  if (topic === undefined) throw new BellwetherError('INTERNAL', 'the answer of the broker has no topic');
+  if (topic === undefined) throw new BellwetherError('INTERNAL', 'the broker response contains no topic');
   return {
     topic: topic.topic,
     topicId: topic.topicId,
@@ -64,14 +64,19 @@ export function toDescription(response: DescribeClusterResponse): ClusterDescrip
   };
 }
 
-/** @throws BellwetherError INVALID_REQUEST for anything else: taken for 0 it would acknowledge what may be lost. */
+/**
+ * Converts an acks setting to its wire value.
+ *
+ * @throws BellwetherError INVALID_REQUEST for an invalid value. Treating it as 0 would acknowledge records that can
+ * be lost.
+ */
 export function toWireAcks(acks: Acks): WireAcks {
   checkedChoice<Acks>('acks', acks, [0, 1, 'all']);
   if (acks === 'all') return WireAcks.ALL;
   return acks === 1 ? WireAcks.LEADER : WireAcks.NONE;
 }
 
-/** The wire says "none" with an empty string. */
+/** Converts an empty protobuf string, which means "not set", to undefined. */
 function unlessEmpty(text: string): string | undefined {
   return text === '' ? undefined : text;
 }

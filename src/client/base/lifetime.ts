@@ -1,7 +1,7 @@
-/** The life of one client or of one watch: what is under way registers here, so that close() ends it at once. */
+/** Cancellation scopes. In-flight operations register with a scope so that `close()` cancels them immediately. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 
-/** From connect() to close(), or a part of that. */
+/** Cancellation scope of a client, or of one of its producers, consumers or watches. */
 export class Lifetime {
   readonly #cancels = new Set<() => void>();
   #closed = false;
@@ -10,18 +10,18 @@ export class Lifetime {
     return this.#closed;
   }
 
-  /** @throws BellwetherError CLIENT_CLOSED once the client is closed; nothing was sent then. */
+  /** @throws BellwetherError CLIENT_CLOSED if this scope is closed. */
   check(): void {
     if (this.#closed) throw closedError();
   }
 
-  /** Runs `cancel` when the client closes. Returns what takes it back. */
+  /** Registers `cancel` to run when this scope closes. Returns a function that unregisters it. */
   onClose(cancel: () => void): () => void {
     this.#cancels.add(cancel);
     return () => this.#cancels.delete(cancel);
   }
 
-  /** A part of this life, which ends with it, when `signal` aborts, or by its own close(). */
+  /** Creates a child scope that also closes when this scope closes or `signal` is aborted. */
   within(signal: AbortSignal | undefined): Lifetime {
     const part = new Lifetime();
     const end = (): void => part.close();
@@ -38,7 +38,7 @@ export class Lifetime {
     return part;
   }
 
-  /** As `work`, but rejects when this life ends before it. */
+  /** Returns a promise that settles with `work`, or rejects with CLIENT_CLOSED if this scope closes first. */
   whileOpen<Result>(work: Promise<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       const forget = this.onClose(() => reject(closedError()));
@@ -46,7 +46,7 @@ export class Lifetime {
     });
   }
 
-  /** Resolves after `pauseMs`, or at once when the client closes. Leaves no timer behind. */
+  /** Resolves after `pauseMs`, or as soon as this scope closes. Clears its timer in both cases. */
   sleep(pauseMs: number): Promise<void> {
     if (this.#closed) return Promise.resolve();
     return new Promise((resolve) => {
@@ -60,7 +60,7 @@ export class Lifetime {
     });
   }
 
-  /** Calls `work` after `delayMs`, unless this life ends before. Returns what takes it back. */
+  /** Calls `work` after `delayMs` unless this scope closes first. Returns a function that cancels the timer. */
   after(delayMs: number, work: () => void): () => void {
     const timer = setTimeout(() => {
       forget();
@@ -73,13 +73,13 @@ export class Lifetime {
     };
   }
 
-  /** Calls `work` again and again, until this life ends. */
+  /** Calls `work` every `intervalMs` until this scope closes. */
   every(intervalMs: number, work: () => void): void {
     const timer = setInterval(work, intervalMs);
     this.onClose(() => clearInterval(timer));
   }
 
-  /** Ends everything that is registered. Idempotent. */
+  /** Closes this scope and runs all registered cancel callbacks. Idempotent. */
   close(): void {
     this.#closed = true;
     for (const cancel of [...this.#cancels]) cancel();
@@ -87,7 +87,10 @@ export class Lifetime {
   }
 }
 
-/** What waits for each signal: with a listener for each part of a client Node would warn of a leak after ten. */
+/**
+ * Abort callbacks by signal. They share one event listener, because Node warns of a leak if a signal has more than
+ * ten.
+ */
 const waitingFor = new WeakMap<AbortSignal, Waiting>();
 
 interface Waiting {
@@ -117,7 +120,7 @@ function listened(signal: AbortSignal): Waiting {
   return waiting;
 }
 
-/** Of what had not been sent when the client, or what `what` names, was closed. */
+/** Creates the error for a request that was not sent because the client, producer or consumer is closed. */
 export function closedError(what = 'client'): BellwetherError {
   return new BellwetherError('CLIENT_CLOSED', `the ${what} is closed`);
 }

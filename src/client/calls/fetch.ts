@@ -1,6 +1,7 @@
 /**
- * SDK call that reads committed records of a partition. It asks for record batches and decodes them here, as the
- * consumer does: brokers do not look into compressed ones.
+ * Fetches committed records from a partition. Brokers validate every batch when it is produced, including
+ * compressed batches, and by default decompress snappy and LZ4 batches for gRPC clients. This call sets `anyCodec`
+ * to receive the batches as they are stored, and decompresses them in the client.
  */
 import { FetchFormat, LogServiceService } from '../../../gen/bellwether/v1/log_service.js';
 import type { FetchResponse } from '../../../gen/bellwether/v1/log_service.js';
@@ -15,7 +16,7 @@ import { FETCH_RECORDS_MAX } from '../../base/limits.js';
 
 const MAX_RECORDS_DEFAULT = 500;
 
-/** In bytes. */
+/** Default response size limit in bytes. */
 const MAX_BYTES_DEFAULT = 1024 * 1024;
 const MAX_BYTES_MAX = 2 * 1024 * 1024;
 
@@ -27,13 +28,13 @@ const OPTIONS = {
   allowFollower: true,
 } as const;
 
-/** What is kept of an attempt's time for the way there and back, in milliseconds. */
+/** Part of an attempt's timeout that a long poll reserves for the network round trip, in milliseconds. */
 const ANSWER_MARGIN_MS = 250;
 
 /**
- * Reads from `offset` on. A wait for the first record ends before the attempt does, so that a
- * partition with nothing new gives an empty result and not a timeout. While no leader is known, a replica
- * serves what it knows to be committed.
+ * Fetches records starting at `offset`. The long poll expires before the attempt does, so an idle partition returns
+ * an empty result instead of a timeout. If no leader is known, any replica can serve the records that it knows to
+ * be committed.
  */
 export async function fetch(
   session: Session,
@@ -86,8 +87,8 @@ export async function fetch(
 }
 
 /**
- * At most `maxRecords` from `offset` on, and the rest of the last batch where batches are to be whole. A batch that cannot be read ends the result before it, and fails the call that
- * begins at it.
+ * Decodes up to `maxRecords` records starting at `offset`, plus the rest of the last batch if `wholeBatches` is
+ * set. If a batch cannot be decoded, returns the records before it, and throws only if there are none.
  *
  * @throws BellwetherError CORRUPT_RECORD_BATCH, UNSUPPORTED_RECORD_BATCH
  */

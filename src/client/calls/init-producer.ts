@@ -1,10 +1,13 @@
-/** SDK call that names a producer, so that its batches may be sent again. */
+/** Allocates a producer ID for idempotent produce requests. */
 import { LogServiceService } from '../../../gen/bellwether/v1/log_service.js';
 import type { Session } from '../routing/session.js';
 import type { CallOptions } from '../types/types.js';
 import type { ProducerIdentity } from '../types/types-producer.js';
 
-/** An identity that nobody else has. Sent again when in doubt: an id that is never used costs nothing. */
+/**
+ * Returns a unique producer ID and its epoch. Retrying after an unknown outcome is safe, because an unused ID costs
+ * nothing.
+ */
 export async function initProducer(
   session: Session,
   options: CallOptions | undefined,

@@ -1,4 +1,4 @@
-/** SDK calls that explain: the recent failovers, and why a broker leads. */
+/** Calls that list recent failovers and explain the current leader of a partition. */
 import { PartitionServiceService } from '../../../gen/bellwether/v1/partition_service.js';
 import type { ExplainLeaderResponse } from '../../../gen/bellwether/v1/partition_service.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -11,13 +11,16 @@ import type { Session } from '../routing/session.js';
 import type { CallOptions, PartitionRef } from '../types/types.js';
 import { INT32_MAX } from '../../base/limits.js';
 
-/** How long the leader may take to add what only it knows, in milliseconds. Any other answer is good too. */
+/**
+ * Timeout for the follow-up request to the leader, in milliseconds. If it expires, the first broker's response is
+ * used.
+ */
 const LEADER_ANSWER_MAX_MS = 1000;
 
-/** Stands for the broker's own limit. */
+/** Sentinel that selects the broker's default limit. */
 const LIMIT_DEFAULT = 0;
 
-/** The recent failovers, the newest first, from any broker. */
+/** Fetches recent failovers from any broker, newest first. */
 export async function listFailovers(
   session: Session,
   filter: FailoverFilter,
@@ -29,7 +32,7 @@ export async function listFailovers(
   if (partition !== undefined) checkedOption('partition', partition, 0, INT32_MAX);
   if (topic !== undefined) checkText('topic', topic);
   if (topic === undefined && partition !== undefined) {
-    throw new BellwetherError('INVALID_REQUEST', 'a partition can be asked for only with its topic', {
+    throw new BellwetherError('INVALID_REQUEST', 'filtering by partition requires a topic', {
       metadata: { field: 'topic' },
     });
   }
@@ -44,10 +47,10 @@ export async function listFailovers(
 }
 
 /**
- * Why a partition is led as it is: as the leader sees it, else as any broker does.
+ * Explains the leadership of a partition. Prefers the leader's response, because only the leader knows replica lag.
  *
- * Whoever is asked first answers from memory and names the leader; looking it up first would wait for an
- * election, and what keeps a partition without a leader is what people ask about.
+ * The first request goes to the cached leader or to any broker, which responds from memory. A leader lookup would
+ * block until an election finished, but this call must also work for a partition that has no leader.
  */
 export async function explainLeader(
   session: Session,
@@ -60,7 +63,7 @@ export async function explainLeader(
   const leaderAnswered = answer.replicas.some(({ lagEntries }) => lagEntries !== undefined);
   const remainingMs = Math.min(LEADER_ANSWER_MAX_MS, Math.floor(deadlineMs - performance.now()));
   if (answer.leader === '' || leaderAnswered || remainingMs < 1) return toExplanation(answer);
-  session.cache.forget(ref); // Whoever was remembered has answered, and does not lead.
+  session.cache.forget(ref); // The broker that responded is not the leader, so any cached entry is stale.
   const ofLeader = explain(session, ref, session.leaderOf(ref), { timeoutMs: remainingMs });
   return toExplanation(await ofLeader.catch(() => answer));
 }

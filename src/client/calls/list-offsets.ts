@@ -1,4 +1,4 @@
-/** SDK call that tells where a partition begins and ends, or has records of a time on. */
+/** Looks up the earliest offset, the latest offset or the offset for a timestamp in a partition. */
 import { LogServiceService, OffsetPosition as WirePosition } from '../../../gen/bellwether/v1/log_service.js';
 import { checkRef } from '../base/checked-argument.js';
 import { checkedChoice, checkedOption, isObject } from '../base/checked-option.js';
@@ -7,7 +7,10 @@ import type { CallOptions, ListedOffset, OffsetPosition, PartitionRef } from '..
 
 const POSITIONS = { earliest: WirePosition.EARLIEST, latest: WirePosition.LATEST } as const;
 
-/** Asks the leader. But for the earliest offset the answer is linearizable: a quorum confirms the leader first. */
+/**
+ * Queries the partition leader. Except for 'earliest', the result is linearizable, because a quorum first confirms
+ * the leader.
+ */
 export async function listOffsets(
   session: Session,
   ref: PartitionRef,

@@ -1,4 +1,4 @@
-/** SDK calls about the offsets that consumer groups have committed. */
+/** Calls that commit, fetch and delete consumer group offsets. */
 import { OffsetServiceService } from '../../../gen/bellwether/v1/offset_service.js';
 import { checkList, checkRef, checkText } from '../base/checked-argument.js';
 import { checkedChoice, checkedOption } from '../base/checked-option.js';
@@ -9,10 +9,12 @@ import type { CallOptions, CommittedOffset, PartitionRef } from '../types/types.
 import type { CommitOptions, DeleteGroupOptions, StoredOffset } from '../types/types-offsets.js';
 import { INT32_MAX } from '../../base/limits.js';
 
-/** Partitions that one call may name. */
+/** Maximum number of partitions in one request. */
 const PARTITIONS_A_CALL = 1_000;
 
-/** Stores offsets. The last commit of a partition wins, so it may be sent again; a claim may not. */
+/**
+ * Commits offsets. A normal commit is idempotent because the last write wins. A generation claim is not idempotent.
+ */
 export async function commitOffsets(
   session: Session,
   group: string,
@@ -55,7 +57,7 @@ export async function commitOffsets(
   });
 }
 
-/** Reads offsets back; partitions without one are left out. */
+/** Fetches committed offsets. Partitions without a committed offset are omitted. */
 export async function fetchOffsets(
   session: Session,
   group: string,
@@ -84,7 +86,7 @@ export async function fetchOffsets(
   }));
 }
 
-/** All that a consumer group has committed, in one topic or in all. */
+/** Fetches all committed offsets of a consumer group, either for one topic or for all topics. */
 export async function storedOffsets(
   session: Session,
   group: string,
@@ -104,8 +106,8 @@ export async function storedOffsets(
 }
 
 /**
- * Deletes all that a consumer group has committed, in some topics or in all; resolves with what that was. Looks for it
- * first: a group is nowhere as a rule.
+ * Deletes a consumer group's committed offsets for one topic or for all topics, and returns them. Fetches the
+ * offsets first so that it writes only to partitions that have one, which are usually few.
  */
 export async function deleteGroup(
   session: Session,
@@ -131,7 +133,7 @@ export async function deleteGroup(
   return stored;
 }
 
-/** The leader of the first partition where it is known: any broker would pass the request on to it. */
+/** Routes to the cached leader of the first partition, to avoid a forwarding hop. Falls back to any broker. */
 function routeTo(session: Session, [first]: readonly PartitionRef[]): Route {
   return first === undefined ? session.anyBroker() : session.leaderOf(first, 'any');
 }

@@ -1,6 +1,6 @@
 /**
- * SDK calls about leadership: who leads, and move it; and the metadata of the cluster. What explains
- * leadership is in leadership-history.ts and watch-leadership.ts.
+ * Calls that look up a partition leader, request a failover and fetch cluster metadata. The leadership history
+ * calls are in leadership-history.ts and watch-leadership.ts.
  */
 import { MetadataServiceService } from '../../../gen/bellwether/v1/metadata_service.js';
 import { PartitionServiceService } from '../../../gen/bellwether/v1/partition_service.js';
@@ -15,13 +15,18 @@ import type { CallOptions, ClusterMetadata, FailoverRequest } from '../types/typ
 import type { PartitionLeaderOptions, PartitionRef } from '../types/types.js';
 import { INT32_MAX } from '../../base/limits.js';
 
-/** What a failover may take by right beyond maxBlockMs, in milliseconds: an election or two. */
+/**
+ * Expected duration of a failover in addition to `maxBlockMs`, in milliseconds. It allows for one or two elections.
+ */
 export const FAILOVER_EXPECTED_MS = 2000;
 
-/** How long a live leader may be held up when the caller names no bound, in milliseconds. */
+/** Default for `maxBlockMs`, the time for which a leadership transfer can block writes. */
 export const MAX_BLOCK_DEFAULT_MS = 1000;
 
-/** Who leads a partition, from any broker, or linearizable from the leader. Waits while an election runs. */
+/**
+ * Looks up the leader of a partition on any broker, or on the leader itself for a linearizable read. Waits if an
+ * election is in progress.
+ */
 export async function partitionLeader(
   session: Session,
   ref: PartitionRef,
@@ -54,7 +59,11 @@ const FAILOVER_FIELDS = {
   dryRun: true,
 } as const;
 
-/** @throws BellwetherError INVALID_REQUEST, naming the field, when one is of the wrong kind */
+/**
+ * Validates the options of a failover or leadership transfer.
+ *
+ * @throws BellwetherError INVALID_REQUEST if an option has the wrong type or is out of range.
+ */
 export function checkMove({
   target,
   expectedTerm,
@@ -67,7 +76,7 @@ export function checkMove({
   checkedChoice('dryRun', dryRun, [true, false]);
 }
 
-/** Moves leadership away from a broker. Not asked of that broker itself, if there is another. */
+/** Moves leadership away from `failedLeader`. Sends the request to a different broker if one is known. */
 export async function partitionFailover(
   session: Session,
   request: FailoverRequest,
@@ -87,14 +96,14 @@ export async function partitionFailover(
     options,
   });
   const result = toFailover(response);
-  if (result.outcome === 'WOULD_MOVE') return result; // Nothing that is known has changed.
+  if (result.outcome === 'WOULD_MOVE') return result; // A dry run leaves the cached leader valid.
   const address = session.directory.addressOf(response.newLeader);
   if (address === undefined) session.cache.forget(request);
   else session.cache.adopt(request, { address, term: response.newTerm });
   return result;
 }
 
-/** Brokers, topics and leaders. What it tells is remembered for later calls. */
+/** Fetches cluster metadata, and updates the client's broker list and leader cache from it. */
 export async function metadata(
   session: Session,
   topics: readonly string[],

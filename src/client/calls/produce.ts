@@ -1,4 +1,4 @@
-/** SDK call that appends records to a partition. */
+/** Appends one batch of records to a partition with a unary request. */
 import { LogServiceService } from '../../../gen/bellwether/v1/log_service.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { encodeRecordBatch } from '../../records/batch-encode.js';
@@ -9,7 +9,7 @@ import { toLogRecord } from '../records/outgoing.js';
 import type { Session } from '../routing/session.js';
 import type { PartitionRef, ProducerRecord, ProduceOptions, ProduceResult } from '../types/types.js';
 
-/** Appends `records` as one batch. Sent again only when it certainly was not applied, also when the leader is silent. */
+/** Appends `records` as one batch. The request is retried only if it is known not to have been applied. */
 export async function produce(
   session: Session,
   ref: PartitionRef,
@@ -32,10 +32,10 @@ export async function produce(
   return { partition, baseOffset, term, recordCount };
 }
 
-/** @throws BellwetherError INVALID_REQUEST when the records cannot be a batch. */
+/** @throws BellwetherError INVALID_REQUEST if the records cannot be encoded as a batch. */
 function encoded(records: readonly ProducerRecord[]): Uint8Array {
-  if (!Array.isArray(records)) throw invalid(`they must be an array, got ${shown(records)}`, undefined);
-  if (records.length === 0) throw invalid('there are no records', undefined);
+  if (!Array.isArray(records)) throw invalid(`expected an array, got ${shown(records)}`, undefined);
+  if (records.length === 0) throw invalid('the array is empty', undefined);
   const nowMs = Date.now();
   try {
     return encodeRecordBatch(records.map((record: ProducerRecord) => toLogRecord(record, nowMs)));
@@ -46,7 +46,7 @@ function encoded(records: readonly ProducerRecord[]): Uint8Array {
 }
 
 function invalid(why: string, cause: unknown): BellwetherError {
-  return new BellwetherError('INVALID_REQUEST', `records cannot be sent: ${why}`, {
+  return new BellwetherError('INVALID_REQUEST', `cannot send records: ${why}`, {
     metadata: { field: 'records' },
     cause,
   });

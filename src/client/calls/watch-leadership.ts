@@ -1,4 +1,4 @@
-/** SDK call that tells every change of leadership, over the failures of the brokers that tell it. */
+/** Streams leader changes, and resumes on another broker if the serving broker fails. */
 import { PartitionServiceService } from '../../../gen/bellwether/v1/partition_service.js';
 import { fromServiceError } from '../../wire/status.js';
 import { checkTexts } from '../base/checked-argument.js';
@@ -13,25 +13,25 @@ import { WatchProgress } from './watch-progress.js';
 const OPTIONS = { topics: true, afterSequence: true, onStart: true, signal: true, timeoutMs: true } as const;
 
 /**
- * Every change of leadership, in the order of the cluster's history, from the first `next()` on.
+ * Yields every leader change in history order. The watch starts on the first call to `next()`.
  *
- * Any broker tells them. When it fails the watch goes on at another one behind the last change that was
- * handed out: no change is left out, none comes twice. One change may come again, with the same sequence and
- * its `firstWriteMs`, when the first write of its leader is known; that news, and only that, may be missed
- * while the watch moves to another broker.
+ * Any broker can serve the watch. If that broker fails, the watch resumes on another broker after the last
+ * delivered change, without gaps or duplicates. A change can be delivered a second time, with the same sequence
+ * number, when its `firstWriteMs` becomes known. Only this update can be missed while the watch reconnects. Changes
+ * that the caller has not consumed remain in the broker's history.
  *
- * Changes that are not taken wait in the history of the broker.
+ * The iteration completes without an error when `signal` is aborted or the client is closed. Exiting the loop
+ * cancels the stream. To stop while a `next()` is pending, abort the signal, because `return()` waits for that
+ * `next()`.
  *
- * Ends, without an error, when `signal` aborts or the client is closed; leaving the loop ends the call. To end
- * it while a `next()` is pending, abort: `return()` would wait for that.
- *
- * @throws BellwetherError HISTORY_TRIMMED when what comes after `afterSequence` is not kept any more: begin
- * anew behind `Number(error.metadata.trimmed_sequence)`, and look at `listFailovers` for what is left of before.
- * @throws BellwetherError WATCH_TOO_SLOW when the caller was too slow: the next change is not kept any more.
- * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION when a topic does not exist, or was deleted when the watch
- * moved to another broker.
- * @throws BellwetherError CONNECTION_FAILED, or as the brokers say, when none has taken the watch on for
- * `timeoutMs`. It may be begun again behind the last sequence.
+ * @throws BellwetherError HISTORY_TRIMMED if the changes after `afterSequence` are no longer retained. Restart the
+ * watch after `Number(error.metadata.trimmed_sequence)`, and use `listFailovers` for any earlier changes that
+ * remain.
+ * @throws BellwetherError WATCH_TOO_SLOW if the caller fell so far behind that the next change is no longer
+ * retained.
+ * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION if a topic does not exist when the watch starts or reconnects.
+ * @throws BellwetherError CONNECTION_FAILED, or the last broker error, if no broker accepts the watch within
+ * `timeoutMs`. The watch can be restarted after the last sequence number.
  */
 export async function* watchLeadership(
   session: Session,
@@ -51,7 +51,7 @@ export async function* watchLeadership(
   }
 }
 
-/** One stream after the other, as they break. */
+/** Yields the changes from one stream, and opens a new stream whenever the current one fails. */
 async function* changes(
   session: Session,
   lifetime: Lifetime,
@@ -60,7 +60,7 @@ async function* changes(
   const { topics = [], timeoutMs, onStart } = options;
   const progress = new WatchProgress(options.afterSequence);
   const route = session.anyBroker();
-  /** Streams in a row that broke before they told anything. */
+  /** Number of consecutive streams that failed before delivering a change. */
   let barren = 0;
   for (let streams = 0; !lifetime.closed; streams += 1) {
     const { stream, first } = await session.openStream(lifetime, {
@@ -87,7 +87,7 @@ async function* changes(
     } finally {
       stream.close();
     }
-    // The first time at once: its broker has just failed, and another one is there.
+    // The first reconnect skips the backoff, because another broker is probably available.
     if (barren > 1) await lifetime.sleep(pauseMs(barren - 2, Math.random()));
   }
 }

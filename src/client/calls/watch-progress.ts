@@ -1,30 +1,33 @@
-/** What a watch has told already, so that it goes on at another broker without a gap and without a duplicate. */
+/**
+ * Tracks the changes that a watch has delivered, so that it can resume on another broker without gaps or
+ * duplicates.
+ */
 import type { LeadershipChange as WireChange } from '../../../gen/bellwether/v1/leadership.js';
 import type { WatchLeadershipResponse } from '../../../gen/bellwether/v1/partition_service.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 
-/** Changes whose first write is awaited, at most; that of an older one is not told any more. */
+/** Maximum number of changes that can await a `firstWriteMs` update. Updates for older changes are dropped. */
 const AWAITED_FIRST_WRITES_MAX = 65_536;
 
-/** The progress of one watch, over all its streams. */
+/** Position of one leadership watch, preserved across reconnects. */
 export class WatchProgress {
   #sequence: number | undefined;
   readonly #firstWritesAwaited = new Set<number>();
 
-  /** `sequence` is the last one known to the caller; undefined to begin with what comes next. */
+  /** @param sequence Last sequence number that the caller has seen, or undefined to start with the next change. */
   constructor(sequence: number | undefined) {
     this.#sequence = sequence;
   }
 
-  /** Everything up to it has been told, or was not asked for; undefined before the watch has begun. */
+  /** Highest sequence number that has been delivered or skipped. Undefined until the start position is known. */
   get sequence(): number | undefined {
     return this.#sequence;
   }
 
   /**
-   * Takes the first message of a stream.
+   * Processes the first message of a stream.
    *
-   * @throws BellwetherError HISTORY_TRIMMED when the stream begins too late.
+   * @throws BellwetherError HISTORY_TRIMMED if the stream starts after the requested sequence number.
    */
   begin({ event }: WatchLeadershipResponse): WireChange | undefined {
     if (event?.$case !== 'position') return this.take({ event });
@@ -35,9 +38,12 @@ export class WatchProgress {
     return undefined;
   }
 
-  /** Takes a later message. The change to tell; undefined when there is none, or it has been told. */
+  /**
+   * Processes a stream message. Returns the change to deliver, or undefined if the message has none or is a
+   * duplicate.
+   */
   take({ event }: WatchLeadershipResponse): WireChange | undefined {
-    if (event?.$case !== 'change') return undefined; // Of a newer broker.
+    if (event?.$case !== 'change') return undefined; // Ignore event types from newer brokers.
     const change = event.value;
     const { sequence } = change;
     const hasFirstWrite = change.timeline?.firstWriteMs !== undefined;
@@ -60,8 +66,8 @@ export class WatchProgress {
 
 function trimmed(sequence: number, position: number): BellwetherError {
   const message =
-    `the broker goes on behind sequence ${position}; what came after ${sequence} is lost: ` +
-    `watch --after ${position} (afterSequence ${position})`;
+    `changes after sequence ${sequence} up to ${position} are no longer retained: ` +
+    `restart with watch --after ${position} (afterSequence ${position})`;
   return new BellwetherError('HISTORY_TRIMMED', message, {
     metadata: { after_sequence: String(sequence), trimmed_sequence: String(position) },
   });

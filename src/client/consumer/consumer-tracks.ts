@@ -48,10 +48,11 @@ export function tracksOf(
     const { topic, partition, from } = each;
     const ref = { topic, partition };
     const name = partitionName(ref);
-    if (tracks.has(name)) throw invalid(`${name} is named twice`, 'partitions');
+    if (tracks.has(name)) throw invalid(`partition ${name} is listed more than once`, 'partitions');
     const start = from ?? (group === undefined ? 'earliest' : 'committed');
     checkStart(start);
-    if (start === 'committed' && group === undefined) throw invalid("'committed' needs a group", 'group');
+    if (start === 'committed' && group === undefined)
+      throw invalid("start position 'committed' requires a group", 'group');
     tracks.set(name, {
       ref,
       start,

@@ -391,12 +391,14 @@ class StreamConsumer implements Consumer {
   #of(ref: PartitionRef): Track {
     checkRef(ref);
     const track = this.#tracks.get(partitionName(ref));
-    if (track === undefined) throw invalid(`${partitionName(ref)} is not read by this consumer`, 'partition');
+    if (track === undefined)
+      throw invalid(`partition ${partitionName(ref)} is not assigned to this consumer`, 'partition');
     return track;
   }
 
   #memberOf(): GroupMember {
-    if (this.#member === undefined) throw invalid('offsets cannot be committed without a group', 'group');
+    if (this.#member === undefined)
+      throw invalid('cannot commit offsets because the consumer has no group', 'group');
     return this.#member;
   }
 }

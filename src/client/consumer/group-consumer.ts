@@ -125,7 +125,7 @@ class GroupConsumer implements Consumer {
 
   #present(): Consumer {
     if (this.#reader !== undefined) return this.#reader;
-    throw invalid('this member of the group has no partitions now', 'partitions');
+    throw invalid('this group member currently has no assigned partitions', 'partitions');
   }
 
   async *#read<T>(readFrom: (reader: Consumer) => AsyncIterable<T>): AsyncGenerator<T, void, undefined> {
@@ -179,7 +179,7 @@ class GroupConsumer implements Consumer {
     const missing = await this.#topics.missing().catch(() => []);
     if (missing.length === 0) return;
     const topic = missing.join(', ');
-    const message = `group ${this.#options.group} has no partitions: it waits for topic ${topic}, which does not exist`;
+    const message = `group ${this.#options.group} has no assigned partitions: waiting for topic ${topic}, which does not exist`;
     const error = new BellwetherError('UNKNOWN_TOPIC_OR_PARTITION', message, { metadata: { topic } });
     this.#session.retried(error, IDLE_TELL_MS);
   }
@@ -207,7 +207,7 @@ class GroupConsumer implements Consumer {
 
 class HandlerFailure extends Error {
   constructor(cause: unknown) {
-    super('a handler has failed', { cause });
+    super('a handler failed', { cause });
   }
 }
 

@@ -71,7 +71,7 @@ export class GroupMember {
   /** @throws BellwetherError FENCED_GENERATION when a later generation reads by now. */
   async store(offsets: readonly CommittedOffset[], timeoutMs: number | undefined): Promise<void> {
     if (this.#claims)
-      throw invalid('the group is claimed when the iteration begins: commit then', 'generation');
+      throw invalid('cannot commit before the group is claimed: start iterating first', 'generation');
     if (offsets.length === 0) return;
     const ofTopics = offsets.map((each) => {
       return { ...each, topicId: this.#tracks.get(partitionName(each))?.topicId };

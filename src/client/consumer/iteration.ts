@@ -20,7 +20,8 @@ export class Iteration {
   /** @throws BellwetherError CLIENT_CLOSED; INVALID_REQUEST while one runs */
   begin(): Lifetime {
     if (this.#isClosed) throw closedError('consumer');
-    if (this.#lifetime !== undefined) throw invalid('a consumer is iterated already', 'batches');
+    if (this.#lifetime !== undefined)
+      throw invalid('the consumer already has an active iteration', 'batches');
     this.#lifetime = this.#session.beginLifetime(this.#signal);
     return this.#lifetime;
   }

@@ -19,7 +19,7 @@ export class WantedTopics {
   /** @throws BellwetherError INVALID_REQUEST unless each is text or a RegExp, and there is one */
   constructor(session: Session, wanted: readonly (string | RegExp)[]) {
     checkList('topics', wanted);
-    if (wanted.length === 0) throw invalid('topics must name at least one', 'topics');
+    if (wanted.length === 0) throw invalid('topics must contain at least one topic', 'topics');
     this.#session = session;
     this.#patterns = wanted.filter((each) => types.isRegExp(each));
     this.#names = wanted.filter((each): each is string => !types.isRegExp(each));

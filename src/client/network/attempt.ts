@@ -1,25 +1,25 @@
-/** One attempt to get an answer from the leader of a partition, which may be given up before its deadline. */
+/** One attempt of a request to a partition leader. It can be aborted before its deadline if the leader changes. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { LeaderHint } from '../../errors/bellwether-error.js';
 import type { Effect } from './retry-policy.js';
 import type { PartitionRef } from '../types/types.js';
 
-/** Whom an attempt waits for. */
+/** Broker and partition to which an attempt is sent. */
 export interface Asked {
   readonly ref: PartitionRef;
   readonly address: string;
-  /** Term of the leader that is taken to be there; undefined where a broker is asked who leads. */
+  /** Term in which the broker is believed to be the leader. Undefined for a leader lookup. */
   readonly term: number | undefined;
 }
 
-/** An attempt under way. */
+/** An in-flight attempt. */
 export class Attempt {
   readonly asked: Asked;
   readonly effect: Effect;
-  /** After this long in milliseconds without an answer others are asked who leads. */
+  /** Time without a response after which other brokers are probed for a new leader, in milliseconds. */
   readonly paceMs: number;
   readonly startedMs: number;
-  /** Since when a newer leader is known while the one asked is said to be alive; on the monotonic clock. */
+  /** Monotonic time at which a probe first found a newer leader while this attempt was still in flight. */
   newerSinceMs: number | undefined;
   #newer: LeaderHint | undefined;
   #cancel: (() => void) | undefined;
@@ -39,36 +39,41 @@ export class Attempt {
     return this.#newer !== undefined;
   }
 
-  /** Says how to end what the attempt waits for now; replaces what was said before. */
+  /** Sets the callback that cancels the attempt's current operation on abort. Replaces any previous callback. */
   onGivenUp(cancel: () => void): void {
     this.#cancel = cancel;
   }
 
-  /** True when `leader` leads instead of the one asked: stale news, and the same broker again, do not count. */
+  /**
+   * Returns whether the given leader supersedes the target, which requires a higher term and a different address.
+   */
   isOutdatedBy({ address, term }: Pick<LeaderHint, 'address' | 'term'>): boolean {
     if (this.asked.term === undefined) return true;
     return term > this.asked.term && address !== this.asked.address;
   }
 
-  /** Ends the attempt, as `newer` leads. Idempotent. */
+  /** Aborts the attempt because `newer` is now the leader. Idempotent. */
   giveUp(newer: LeaderHint): void {
     if (this.isGivenUp) return;
     this.#newer = newer;
     this.#cancel?.();
   }
 
-  /** Why the attempt was given up: UNKNOWN once it was `sent`; undefined if it was not given up. */
+  /**
+   * Returns the error for an aborted attempt, or undefined if it was not aborted. The outcome is UNKNOWN if the
+   * request was `sent`.
+   */
   lost(sent: boolean): BellwetherError | undefined {
     const newer = this.#newer;
     if (newer === undefined) return undefined;
     const { ref, address } = this.asked;
     const waitedMs = Math.round(performance.now() - this.startedMs);
     const message =
-      `broker at ${address} has not answered for ${waitedMs} ms, and ${newer.leader} at ${newer.address} ` +
-      `leads ${ref.topic}/${ref.partition} in term ${newer.term} by now`;
+      `broker at ${address} has not responded for ${waitedMs} ms, and ${newer.leader} at ${newer.address} ` +
+      `is now the leader of ${ref.topic}/${ref.partition} in term ${newer.term}`;
     const options = { metadata: { address, waited_ms: String(waitedMs) }, leaderHint: newer };
     if (!sent) return new BellwetherError('CONNECTION_FAILED', message, options);
-    const doubt = this.effect === 'read' ? '' : '; the write may or may not be in its log';
+    const doubt = this.effect === 'read' ? '' : '; the write may or may not have been applied';
     return new BellwetherError('LEADERSHIP_LOST', message + doubt, options);
   }
 }

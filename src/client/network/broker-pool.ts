@@ -1,4 +1,4 @@
-/** The connections of one client: one gRPC channel for each broker address, made when first used. */
+/** Connection pool of a client, with one lazily created gRPC channel per broker address. */
 import { connectivityState, Client, InterceptingCall } from '@grpc/grpc-js';
 import type { Interceptor } from '@grpc/grpc-js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -8,18 +8,20 @@ import { ON_BEHALF_OF } from '../../wire/on-behalf.js';
 import type { Attempt } from './attempt.js';
 import { ResetBudget } from './reset-budget.js';
 
-/** Channels that one client keeps at most. Beyond it the one unused for longest is closed. */
+/** Maximum number of channels per client. At the limit, the least recently used idle channel is closed. */
 const CHANNELS_MAX = 256;
 
-/** Longest wait for a connection in milliseconds; no answer within it counts as "cannot connect". */
+/** Connection timeout in milliseconds. */
 export const CONNECT_TIMEOUT_MS = 2000;
 
-/** One channel. */
+/** A gRPC channel to one broker. */
 export class Connection {
   readonly address: string;
   readonly client: Client;
   readonly resets = new ResetBudget();
-  /** It has carried as many calls as a connection can. Those under way go on; the next one needs another. */
+  /**
+   * Whether the connection can accept no more calls. In-flight calls continue, and new calls need a new connection.
+   */
   isSpent = false;
   readonly #hasTls: boolean;
   #callsInFlight = 0;
@@ -39,51 +41,55 @@ export class Connection {
     });
   }
 
-  /** What a failed dial says of TLS, where one side alone speaks it. */
+  /**
+   * Returns a hint to append to a connection error that suggests a TLS mismatch between the client and the broker.
+   */
   tlsHint(problem: string): string {
-    if (problem.includes('wrong version number')) return '; this broker speaks no TLS';
-    return !this.#hasTls && problem.includes('Failed to connect') ? '; it may speak TLS: name its CA' : '';
+    if (problem.includes('wrong version number')) return '; this broker does not use TLS';
+    return !this.#hasTls && problem.includes('Failed to connect')
+      ? '; if the broker uses TLS, specify its CA certificate'
+      : '';
   }
 
-  /** A busy channel is never evicted. */
+  /** Whether the channel has in-flight calls. A busy channel is never evicted. */
   get isBusy(): boolean {
     return this.#callsInFlight > 0;
   }
 
-  /** False when the next call belongs on another connection. */
+  /** Whether new calls can use this connection. */
   get isUsable(): boolean {
     return !this.isSpent && !this.resets.isSpent;
   }
 
-  /** A call begins. */
+  /** Records the start of a call. */
   enter(): void {
     this.#callsInFlight += 1;
   }
 
-  /** A call is over. */
+  /** Records the end of a call. */
   leave(): void {
     this.#callsInFlight -= 1;
     if (this.#isRetired) this.retire();
   }
 
-  /** Closes the channel once no call needs it. */
+  /** Closes the channel as soon as it has no in-flight calls. */
   retire(): void {
     this.#isRetired = true;
-    // A stream begins on a connection right after the dial, which is a call of its own.
+    // Defer the close, because the channel is briefly idle between connecting and opening a stream.
     if (!this.isBusy) setImmediate(() => this.isBusy || this.client.close());
   }
 }
 
-/** By what a client knows brokers, and shows who it is. */
+/** TLS settings and credentials with which a client connects to brokers. */
 export interface Shown {
-  /** Left out: without TLS. */
+  /** TLS configuration. Undefined for plaintext connections. */
   readonly tls?: Pick<Tls, 'dial' | 'close'> | undefined;
   readonly token?: string | undefined;
-  /** For a broker that calls others: the user for whom it does. */
+  /** User on whose behalf a broker forwards requests to other brokers. */
   readonly onBehalfOf?: string | undefined;
 }
 
-/** Sends it with every call. */
+/** Creates an interceptor that adds a metadata header to every call. */
 function withHeader(name: string, value: string): Interceptor {
   return (options, next) =>
     new InterceptingCall(next(options), {
@@ -94,7 +100,7 @@ function withHeader(name: string, value: string): Interceptor {
     });
 }
 
-/** The channels, least recently used first. */
+/** Pool of gRPC channels by broker address, with LRU eviction. */
 export class BrokerPool {
   readonly #connections = new Map<string, Connection>();
   readonly #shown: Shown;
@@ -111,13 +117,13 @@ export class BrokerPool {
     return [...this.#connections.values()].some((connection) => connection.isBusy);
   }
 
-  /** True while the channel to `address` is connected, or dials. */
+  /** Returns whether the channel to `address` is connected or connecting. */
   isConnected(address: string): boolean {
     const state = this.#connections.get(address)?.client.getChannel().getConnectivityState(false);
     return state === connectivityState.READY || state === connectivityState.CONNECTING;
   }
 
-  /** The channel to `address`. Does not wait for it to connect. */
+  /** Returns the channel to `address`, creating it if necessary. Does not wait for it to connect. */
   connection(address: string): Connection {
     const known = this.#connections.get(address);
     this.#connections.delete(address);
@@ -128,8 +134,8 @@ export class BrokerPool {
   }
 
   /**
-   * Forgets a channel that could not connect, so that the next call dials afresh: a broker that was
-   * restarted is found at once, and not only when gRPC's back-off ends.
+   * Discards a channel that failed to connect. The next call then reconnects immediately instead of waiting for
+   * gRPC's reconnect backoff, so a restarted broker is found sooner.
    */
   discard(connection: Connection): void {
     const { address, client, isBusy } = connection;
@@ -138,7 +144,6 @@ export class BrokerPool {
     client.close();
   }
 
-  /** Closes every channel. */
   close(): void {
     for (const { client } of this.#connections.values()) client.close();
     this.#connections.clear();
@@ -163,14 +168,14 @@ export class BrokerPool {
 }
 
 /**
- * Waits until a request can be sent, or will be refused at once.
+ * Waits until the channel is ready, or is in a state in which gRPC fails a request immediately.
  *
- * A request handed to a channel that is still dialling waits inside gRPC up to its whole deadline, and
- * how it ended is then unknown. Waiting here instead keeps an unreachable broker NOT_APPLIED, so even a
- * produce goes on to the next broker.
+ * gRPC queues a request on a connecting channel for up to its full deadline, and the outcome is then unknown.
+ * Waiting before sending keeps the outcome NOT_APPLIED for an unreachable broker, so that even a produce request
+ * can be retried on another broker.
  *
- * @throws BellwetherError CONNECTION_FAILED when no connection is made within `timeoutMs`, or before `attempt`
- * was given up.
+ * @throws BellwetherError CONNECTION_FAILED if the channel does not connect within `timeoutMs`, or `attempt` is
+ * aborted.
  */
 export async function dialled(connection: Connection, timeoutMs: number, attempt?: Attempt): Promise<void> {
   const { address, client } = connection;
@@ -181,20 +186,23 @@ export async function dialled(connection: Connection, timeoutMs: number, attempt
     const state = channel.getConnectivityState(false);
     if (state === connectivityState.IDLE) channel.getConnectivityState(true);
     else if (state === connectivityState.READY) return;
-    // In TRANSIENT_FAILURE gRPC refuses the request at once, with the reason of the last dial. Without any time
-    // left it would time out instead, and leave a request in doubt that was never sent.
+    // In TRANSIENT_FAILURE, gRPC fails the request immediately with the last connection error. If the deadline has
+    // passed, gRPC would report a timeout instead, which gives an unsent request an unknown outcome.
     else if (state !== connectivityState.CONNECTING && Date.now() < deadlineMs) return;
     const changed = await stateChanged(client, state, deadlineMs, attempt);
     const lost = attempt?.lost(false);
     if (lost !== undefined) throw lost;
     if (changed) continue;
-    throw new BellwetherError('CONNECTION_FAILED', `no connection to ${address} within ${waitMs} ms`, {
+    throw new BellwetherError('CONNECTION_FAILED', `could not connect to ${address} within ${waitMs} ms`, {
       metadata: { address, timeout_ms: String(waitMs) },
     });
   }
 }
 
-/** Resolves with whether the state changed by the deadline; early when `attempt` is given up. */
+/**
+ * Resolves with whether the channel state changed before the deadline. Resolves with false early if `attempt` is
+ * aborted.
+ */
 function stateChanged(
   client: Client,
   from: connectivityState,

@@ -1,16 +1,16 @@
 /**
- * How many streams of one connection may still be cancelled. An HTTP/2 server of Node ends the connection of a client that
- * resets 1,000 streams at once, and then more than 33 a second (nghttp2's guard against CVE-2023-44487); all calls on that
- * connection would be lost.
+ * Limits the rate of stream resets on a connection. Node's HTTP/2 server closes a connection, and fails all of its
+ * calls, if the client exceeds a burst of 1,000 resets or a sustained 33 per second. This is nghttp2's mitigation
+ * for CVE-2023-44487 (Rapid Reset).
  */
 
-/** Below what the server allows: streams may be cancelled by brokers' deadlines too. */
+/** Burst limit for resets. It is below the server's limit because broker-side deadlines can also cancel streams. */
 const RESETS_MAX = 800;
 const RESETS_PER_SECOND = 30;
 
 export class ResetBudget {
   readonly #nowMs: () => number;
-  /** Streams under way that end by a reset when their reader leaves. */
+  /** Number of open streams. Each will be reset if its reader stops early. */
   #open = 0;
   #resets = 0;
   #atMs: number;
@@ -20,7 +20,7 @@ export class ResetBudget {
     this.#atMs = nowMs();
   }
 
-  /** True when the next stream belongs on another connection. */
+  /** Whether the budget is used up, so that the next stream must use another connection. */
   get isSpent(): boolean {
     this.#decay();
     return this.#open + this.#resets >= RESETS_MAX;
@@ -30,7 +30,7 @@ export class ResetBudget {
     this.#open += 1;
   }
 
-  /** A stream is over; `isReset` when this side has cancelled it. */
+  /** Records that a stream has closed. `isReset` is true if the client cancelled it. */
   closed(isReset: boolean): void {
     this.#open -= 1;
     if (isReset) this.reset();

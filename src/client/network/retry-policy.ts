@@ -1,39 +1,46 @@
-/** What may be sent again, when, and for how long one attempt may take. Decisions only, no clock. */
+/** Retry policy: which errors are retried, the backoff, and the timeout of each attempt. All functions are pure. */
 import type { BellwetherError, Reason } from '../../errors/bellwether-error.js';
 
 /**
- * What sending a request twice can do.
- * - `read`: nothing.
- * - `idempotent_write`: the same as sending it once.
- * - `write`: something twice. Sent again only when it certainly was not applied.
+ * Idempotency class of a request.
+ * - `read`: has no side effects.
+ * - `idempotent_write`: sending it twice has the same effect as sending it once.
+ * - `write`: sending it twice can apply it twice, so it is retried only if it is known not to have been applied.
  */
 export type Effect = 'read' | 'idempotent_write' | 'write';
 
-/** First pause between two attempts, in milliseconds; it doubles. */
+/** Initial retry backoff in milliseconds. It doubles with each retry. */
 export const PAUSE_MIN_MS = 20;
 
-/** Longest pause between two attempts, in milliseconds. */
+/** Maximum retry backoff in milliseconds. */
 export const PAUSE_MAX_MS = 500;
 
-/** Attempts in a row without a pause, at most: a hint may be followed by a hint, but not for ever. */
+/**
+ * Maximum number of consecutive retries without backoff, so that a chain of leader hints cannot cause a busy loop.
+ */
 export const HOPS_WITHOUT_PAUSE_MAX = 3;
 
-/** An attempt gets this part of the time left, so that a silent broker leaves time for the others. */
+/**
+ * Fraction of the remaining time that one attempt can use, so that an unresponsive broker leaves time to try
+ * others.
+ */
 const ATTEMPT_SHARE = 1 / 3;
 
-/** Less than this in milliseconds is not worth an attempt of its own: a slow broker is not a dead one. */
+/** Minimum attempt timeout in milliseconds, so that a slow broker is not mistaken for a failed one. */
 const ATTEMPT_TIMEOUT_MIN_MS = 500;
 
-/** With less time left than this in milliseconds no further attempt is begun: it could only time out. */
+/**
+ * Minimum remaining time for starting another attempt, in milliseconds. With less, the attempt could only time out.
+ */
 export const LAST_ATTEMPT_MIN_MS = 10;
 
-/** Retryable by the table, but for the caller to decide. */
+/** Errors that the error table marks as retriable, but that the client leaves to the caller to retry. */
 const CALLER_DECIDES: ReadonlySet<Reason> = new Set<Reason>([
-  'FENCED_TERM', // The same expected term would be refused for ever.
-  'TRANSFER_ABORTED', // Every attempt holds up writes for maxBlockMs, and that bound is the caller's.
+  'FENCED_TERM', // A retry with the same expected term would always fail.
+  'TRANSFER_ABORTED', // Each attempt blocks writes for up to maxBlockMs, a limit that the caller chose.
 ]);
 
-/** Failures after which another broker may know better at once. */
+/** Errors that are retried on another broker without backoff. */
 const ELSEWHERE_AT_ONCE: ReadonlySet<Reason> = new Set<Reason>([
   'NOT_LEADER',
   'LEADERSHIP_LOST',
@@ -44,7 +51,7 @@ const ELSEWHERE_AT_ONCE: ReadonlySet<Reason> = new Set<Reason>([
   'REQUEST_TIMEOUT',
 ]);
 
-/** Failures that say that the broker, or the way to it, is bad, whatever was asked. */
+/** Errors that indicate a problem with the broker or the connection, regardless of the request. */
 const BROKER_UNUSABLE: ReadonlySet<Reason> = new Set<Reason>([
   'SHUTTING_DOWN',
   'STORAGE_FAILED',
@@ -53,35 +60,40 @@ const BROKER_UNUSABLE: ReadonlySet<Reason> = new Set<Reason>([
   'REQUEST_TIMEOUT',
 ]);
 
-/** What a leader says that is cut off from its followers; the others may have elected the next one. */
+/** Errors from a leader that may be partitioned from its followers, which may have elected a new leader. */
 const NO_QUORUM_HEARD: ReadonlySet<Reason> = new Set<Reason>(['NOT_ENOUGH_REPLICAS', 'COMMIT_TIMEOUT']);
 
-/** True when the same request may be sent again. A defect (INTERNAL) is reported, not hidden. */
+/**
+ * Returns whether the request can be retried after `error`. INTERNAL errors are never retried, so that bugs stay
+ * visible.
+ */
 export function maySendAgain(error: BellwetherError, effect: Effect): boolean {
   if (CALLER_DECIDES.has(error.reason) || error.reason === 'INTERNAL') return false;
   if (error.retryable) return true;
   return effect !== 'write' && error.row.retry === 'unknown_outcome';
 }
 
-/** True when the next attempt goes to another broker and need not wait. */
+/** Returns whether the next attempt should go to another broker without backoff. */
 export function isElsewhereAtOnce(error: BellwetherError): boolean {
   return ELSEWHERE_AT_ONCE.has(error.reason);
 }
 
-/** True when others should be asked who leads before the same broker is asked again. */
+/** Returns whether the client should check for a newer leader before it retries on the same broker. */
 export function isLeaderDoubtful(error: BellwetherError): boolean {
   return NO_QUORUM_HEARD.has(error.reason);
 }
 
-/** True when the broker should be left alone for a while. */
+/** Returns whether the client should avoid the broker temporarily. */
 export function isBrokerUnusable(error: BellwetherError): boolean {
   return BROKER_UNUSABLE.has(error.reason);
 }
 
 /**
- * Pause before the attempt after the `pauses`-th pause (from 0), in milliseconds: exponential, with
- * half of it random so that clients of one failed leader do not come back together.
- * `random` is in [0, 1).
+ * Returns the exponential backoff in milliseconds. Half of it is jitter, so that the clients of a failed leader do
+ * not all retry at the same time.
+ *
+ * @param backoffs Number of previous backoffs.
+ * @param random A random number in [0, 1).
  */
 export function pauseMs(pauses: number, random: number): number {
   const full = Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS * 2 ** Math.min(pauses, 16));
@@ -89,14 +101,13 @@ export function pauseMs(pauses: number, random: number): number {
 }
 
 /**
- * How long the next attempt may take, in milliseconds.
- *
- * A write gets all the time left: to give up on it early would only make its outcome unknown.
+ * Returns the timeout for the next attempt in milliseconds. A non-idempotent write gets all of the remaining time,
+ * because timing out early would only make its outcome unknown.
  */
 export function attemptTimeoutMs(options: {
   readonly effect: Effect;
   readonly remainingMs: number;
-  /** What the broker may take by right, such as a long poll. */
+  /** Time that a healthy broker can take to respond, for example during a long poll. */
   readonly expectedMs: number;
   readonly brokerCount: number;
 }): number {

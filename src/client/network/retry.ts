@@ -1,4 +1,4 @@
-/** The retry loop: sends a request until it succeeds, must not be sent again, or its time is up. */
+/** Retry loop that sends a request until it succeeds, fails with a non-retriable error, or times out. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { fromServiceError } from '../../wire/status.js';
 import type { Asked } from './attempt.js';
@@ -8,51 +8,57 @@ import { attemptTimeoutMs, HOPS_WITHOUT_PAUSE_MAX, isElsewhereAtOnce } from './r
 import { LAST_ATTEMPT_MIN_MS, maySendAgain, pauseMs } from './retry-policy.js';
 import type { Effect } from './retry-policy.js';
 
-/** After this long without an answer, in milliseconds, a call says so, though its attempt goes on. */
+/**
+ * Time without a response after which a call is reported to the retry listener, in milliseconds. The attempt
+ * continues.
+ */
 const SILENCE_MS_MAX = 1000;
 
-/** A last attempt that had no more time than this, in milliseconds, says less than the one before it. */
+/**
+ * If the last attempt of a read times out in less than this many milliseconds, the previous error is reported
+ * instead, because it is more informative.
+ */
 const HASTY_ATTEMPT_MS_MAX = 100;
 
-/** A timer that is this late in milliseconds shows an event loop that has not read what has come. */
+/** Timer delay in milliseconds that indicates a blocked event loop, which may not have processed a response yet. */
 const BUSY_MS_MIN = 20;
 
-/** Where a request goes. One for each call; it learns from the failures of that call. */
+/** Selects the broker for each attempt of one call, based on that call's earlier failures. */
 export interface Route {
-  /** Brokers that could be asked; with one there is no point in hurrying an attempt. */
+  /** Number of candidate brokers. If there is only one, an attempt gets all of the remaining time. */
   readonly brokerCount: number;
   /**
-   * The address for the next attempt, found within `timeoutMs`. May ask the cluster.
+   * Returns the address for the next attempt within `timeoutMs`. May send a leader lookup.
    *
-   * @throws BellwetherError NOT_APPLIED, as the request itself has not been sent.
+   * @throws BellwetherError with outcome NOT_APPLIED, because the request itself has not been sent.
    */
   next(timeoutMs: number): Promise<string>;
-  /** The leader to which the address found last belongs; undefined where it is not asked as a leader. */
+  /** Leader that `next` last selected. Undefined if the broker was not selected as a partition leader. */
   readonly asked?: Asked | undefined;
-  /** Takes the failure at `address` into account; undefined when the address was not even found. */
+  /** Records a failed attempt. `address` is undefined if no broker could be selected. */
   failed(address: string | undefined, error: BellwetherError): void;
-  /** True when another broker is to be asked before the refusal of the one at `address` is believed. */
+  /** Returns whether another broker must confirm the error from `address` before it is reported to the caller. */
   doubts(address: string, error: BellwetherError): boolean;
 }
 
-/** A call to be made. */
+/** A call to execute with retries. */
 export interface Plan<Response> {
   readonly effect: Effect;
-  /** Bound of the whole call in milliseconds. */
+  /** Timeout for the whole call in milliseconds. */
   readonly timeoutMs: number;
-  /** What a healthy broker may take by right, in milliseconds, such as a long poll. */
+  /** Time that a healthy broker can take to respond, in milliseconds, for example during a long poll. */
   readonly expectedMs: number;
   readonly route: Route;
   /** Sends the request once. */
   attempt(address: string, timeoutMs: number): Promise<Response>;
   /**
-   * Told before each further attempt why, and how long the call has gone on, beyond what it may take by right; and once
-   * when that is a second.
+   * Listener that is called before each retry, and once if the call is still pending after one second. It receives
+   * the error and the elapsed time in excess of `expectedMs`.
    */
   readonly retried?: (error: BellwetherError, elapsedMs: number) => void;
 }
 
-/** Carries `plan` out. Rejects with BellwetherError only; see `verdict` for which one. */
+/** Executes `plan` with retries. Rejects only with a `BellwetherError`, which `finalError` selects. */
 export async function withRetries<Response>(lifetime: Lifetime, plan: Plan<Response>): Promise<Response> {
   const begunMs = performance.now();
   const progress: Progress = { address: undefined, error: undefined };
@@ -66,7 +72,10 @@ export async function withRetries<Response>(lifetime: Lifetime, plan: Plan<Respo
   }
 }
 
-/** Calls `tell` after `silentMs`, unless this process has been too busy to hear an answer. Returns what takes it back. */
+/**
+ * Calls `notify` after `silentMs`, or later if the event loop was too busy to process a response. Returns a
+ * function that cancels the timer.
+ */
 function whenSilent(lifetime: Lifetime, silentMs: number, tell: () => void): () => void {
   const dueMs = performance.now() + silentMs;
   let forget = lifetime.after(silentMs, () => {
@@ -77,17 +86,17 @@ function whenSilent(lifetime: Lifetime, silentMs: number, tell: () => void): () 
   return () => forget();
 }
 
-/** How far a call is. */
+/** Mutable state of a call across its attempts. */
 interface Progress {
-  /** The broker that is asked now. */
+  /** Address of the current attempt. */
   address: string | undefined;
-  /** Of the last attempt that has failed. */
+  /** Error of the last failed attempt. */
   error: BellwetherError | undefined;
 }
 
-/** Of a call that nobody has answered for a while: the last failure tells more than that. */
+/** Returns the error to report for a slow call: its last failure if there is one, or otherwise a timeout. */
 function silence({ address, error }: Progress): BellwetherError {
-  const message = address === undefined ? 'no answer yet' : `no answer yet from the broker at ${address}`;
+  const message = address === undefined ? 'no response yet' : `no response yet from the broker at ${address}`;
   return error ?? new BellwetherError('REQUEST_TIMEOUT', message);
 }
 
@@ -157,8 +166,8 @@ async function attemptOnce<Response>(
 }
 
 /**
- * The error to report: the last one, unless it says NOT_APPLIED of a write of which an earlier attempt
- * may have been applied.
+ * Selects the error to report to the caller. This is the last error, unless that error has outcome NOT_APPLIED and
+ * an earlier attempt of the same write had outcome UNKNOWN.
  */
 function verdict(effect: Effect, doubt: BellwetherError | undefined, last: BellwetherError): BellwetherError {
   if (effect === 'read' || doubt === undefined || doubt === last || last.outcome !== 'NOT_APPLIED')

@@ -1,4 +1,4 @@
-/** One server stream of one broker: its messages one by one, read only as fast as they are taken. */
+/** Reads a gRPC server stream one message at a time, with backpressure. */
 import { Metadata } from '@grpc/grpc-js';
 import type { ClientReadableStream } from '@grpc/grpc-js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -10,8 +10,8 @@ import type { UnaryMethod } from './call.js';
 import type { Lifetime } from '../base/lifetime.js';
 
 /**
- * An open stream. Messages that are not taken wait at the broker: gRPC holds at most 16 of them here, and
- * what fits into the receive window of the stream (wire/channel-options.ts).
+ * An open server stream. gRPC buffers at most 16 unread messages plus the stream's receive window (see
+ * wire/channel-options.ts). Beyond that, flow control pauses the broker.
  */
 export class ServerStream<Response> {
   readonly address: string;
@@ -25,7 +25,7 @@ export class ServerStream<Response> {
     this.address = connection.address;
     this.#connection = connection;
     this.#call = call;
-    // The iterator reports the error; a call that is cancelled later has one more, which nobody awaits.
+    // The iterator reports stream errors. This listener swallows the extra error that a later cancellation emits.
     call.on('error', () => undefined);
     this.#messages = call[Symbol.asyncIterator]();
     this.#forget = lifetime.onClose(() => this.close());
@@ -34,15 +34,15 @@ export class ServerStream<Response> {
   }
 
   /**
-   * The next message. Not to be called again before it has settled.
+   * Returns the next message. Must not be called again until the previous call has settled.
    *
-   * @throws BellwetherError when the stream ended, CONNECTION_LOST also where the broker ended it in order.
+   * @throws BellwetherError if the stream has closed. A normal close by the broker is reported as CONNECTION_LOST.
    */
   async next(): Promise<Response> {
     try {
       const result = await this.#messages.next();
       if (result.done !== true) return result.value;
-      throw new BellwetherError('CONNECTION_LOST', 'the stream was ended');
+      throw new BellwetherError('CONNECTION_LOST', 'the stream was closed');
     } catch (error) {
       this.#end(false);
       throw failedOn(this.#connection, fromServiceError(error));
@@ -65,10 +65,10 @@ export class ServerStream<Response> {
 }
 
 /**
- * Opens a stream on `connection` and waits for its first message, `timeoutMs` at most. The stream itself has
- * no deadline: it ends when it is closed, when `lifetime` ends, or when the connection breaks.
+ * Opens a server stream and waits up to `timeoutMs` for its first message. The stream itself has no deadline. It
+ * stays open until the caller closes it, `lifetime` closes or the connection fails.
  *
- * @throws BellwetherError REQUEST_TIMEOUT when no message came in time, and as `ServerStream.next`.
+ * @throws BellwetherError REQUEST_TIMEOUT if no message arrives in time, or any error from `ServerStream.next`.
  */
 export async function openStream<Request, Response>(
   lifetime: Lifetime,
@@ -98,7 +98,7 @@ export async function openStream<Request, Response>(
     return { stream, first: await stream.next() };
   } catch (error) {
     if (!late) throw error;
-    throw failedOn(connection, new BellwetherError('REQUEST_TIMEOUT', `nothing came within ${timeoutMs} ms`));
+    throw failedOn(connection, new BellwetherError('REQUEST_TIMEOUT', `no response within ${timeoutMs} ms`));
   } finally {
     clearTimeout(timer);
   }

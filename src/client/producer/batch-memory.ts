@@ -1,30 +1,33 @@
 /**
- * The memory of a producer's batches, used again: buffers of this size lie outside of V8's heap, and a producer that
- * allocated each of them anew would spend half of its time in garbage collection.
+ * Buffer pool for producer batches. Buffers of this size are allocated outside the V8 heap, and without pooling a
+ * producer would spend half of its time in garbage collection.
  */
 import type { BatchMemory } from '../../records/batch-builder.js';
 
 /**
- * Bytes before each block that belong to it: the fields of a request are written there, in front of the batch
- * (produce-codec.ts). Above the longest topic name with all numbers.
+ * Bytes reserved before each buffer, so that produce-codec.ts can write the request fields there without copying
+ * the batch. Large enough for the longest topic name and all numeric fields.
  */
 export const HEADROOM_BYTES = 384;
 
-/** Bytes of memory that wait for their next use at most: as much as one stream carries unanswered. */
+/** Maximum number of free bytes in the pool. It equals the in-flight limit of one produce stream. */
 const FREE_BYTES_MAX = 4 * 1024 * 1024;
 
 export class RecycledMemory implements BatchMemory {
   readonly #blockBytesMax: number;
-  /** By length; a builder asks for few different ones. */
+  /** Free buffers by length. Batch builders request only a few distinct lengths. */
   readonly #free = new Map<number, Uint8Array[]>();
   #freeBytes = 0;
 
-  /** @param blockBytesMax Larger blocks, each for one large record, are not kept. */
+  /**
+   * @param blockBytesMax Size of the largest buffer to pool. Larger buffers hold a single large record and are not
+   * reused.
+   */
   constructor(blockBytesMax: number) {
     this.#blockBytesMax = blockBytesMax;
   }
 
-  /** Bytes that wait for their next use. */
+  /** Total size of the free buffers in the pool. */
   get freeBytes(): number {
     return this.#freeBytes;
   }

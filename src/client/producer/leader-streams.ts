@@ -1,4 +1,4 @@
-/** The ProduceStreams of one producer, one to each leader, and the partitions that wait for room in them. */
+/** Manages a producer's streams, one per leader, and the partition queues that are waiting for capacity on them. */
 import type { Connection } from '../network/broker-pool.js';
 import type { Lifetime } from '../base/lifetime.js';
 import type { Pumped } from './queue-context.js';
@@ -6,13 +6,13 @@ import { ProduceStream } from './produce-stream.js';
 
 interface Lane {
   readonly stream: ProduceStream;
-  /** With a batch that is full. */
+  /** Waiting queues whose next batch is full. */
   readonly full: Set<Pumped>;
-  /** With a batch that can still grow. */
+  /** Waiting queues whose next batch can still accept records. */
   readonly growing: Set<Pumped>;
 }
 
-/** Opens streams as they are needed. */
+/** Opens produce streams on demand. */
 export class LeaderStreams {
   readonly #lifetime: Lifetime;
   readonly #dial: (address: string, timeoutMs: number) => Promise<Connection>;
@@ -23,7 +23,11 @@ export class LeaderStreams {
     this.#dial = dial;
   }
 
-  /** The stream to `address`. @throws BellwetherError CONNECTION_FAILED when it cannot be reached in time. */
+  /**
+   * Returns the stream to `address`, opening it if necessary.
+   *
+   * @throws BellwetherError CONNECTION_FAILED if the broker cannot be reached within `timeoutMs`.
+   */
   async open(address: string, timeoutMs: number): Promise<ProduceStream> {
     const before = this.#lanes.get(address);
     if (before?.stream.isOpen === true) return before.stream;
@@ -37,7 +41,7 @@ export class LeaderStreams {
     return stream;
   }
 
-  /** Pumps `queue` once its stream has room. */
+  /** Schedules `queue` to be drained when `stream` has capacity. */
   whenRoom(stream: ProduceStream, queue: Pumped, canGrow: boolean): void {
     const lane = this.#lanes.get(stream.address);
     if (lane?.stream !== stream) return;
@@ -58,7 +62,10 @@ export class LeaderStreams {
   }
 }
 
-/** Pumps the queues in turn, as long as there is room; one that still finds none goes behind the others. */
+/**
+ * Drains waiting queues in FIFO order while the stream has capacity. A queue that must wait again moves to the
+ * back.
+ */
 function release(queues: Set<Pumped>, hasRoom: () => boolean): void {
   for (let left = queues.size; left > 0 && hasRoom(); left -= 1) {
     const [queue] = queues;

@@ -1,19 +1,20 @@
 /**
- * Batches that a topic refuses as too large. They are divided: the records go on in smaller batches, in their order and at
- * the places of the sequence that they had, each with a fate of its own. And smaller ones are made for a while.
+ * Handles batches that a broker rejects as too large. The producer splits such a batch into smaller ones that keep
+ * the record order and sequence numbers and that succeed or fail independently. It also lowers the batch size
+ * temporarily.
  */
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { PendingBatch } from './pending-batch.js';
 
 /**
- * How long a limit is believed in milliseconds. What it costs where it still holds is one batch that is refused and
- * divided in this time.
+ * Time for which a size limit learned from a rejection is cached, in milliseconds. If the limit still applies
+ * afterwards, the cost is one rejected and split batch per interval.
  */
 export const LIMIT_BELIEVED_MS = 300_000;
 
 /**
- * How large the batches of one partition may grow: as large as was asked for, and less for a while once the topic has
- * refused one. The topic's limit may be raised meanwhile, and nobody tells a producer: so it tries again.
+ * Batch size limit of one partition: the configured size, or temporarily less after a batch was rejected as too
+ * large. The lower limit expires because producers are not notified when a topic's limit is raised.
  */
 export class BatchBound {
   readonly #askedBytes: number;
@@ -25,35 +26,44 @@ export class BatchBound {
     this.#bytes = askedBytes;
   }
 
-  /** Of a batch that is begun now, in bytes before compression. */
+  /** Returns the size limit for a new batch, in bytes before compression. */
   at(nowMs: number): number {
     if (nowMs >= this.#believedUntilMs) this.#bytes = this.#askedBytes;
     return this.#bytes;
   }
 
-  /** The topic has refused a batch, and would take one of `acceptableBytes`. */
+  /** Lowers the limit to `acceptableBytes` after the broker has rejected a batch. */
   refused(acceptableBytes: number, nowMs: number): void {
     this.#bytes = Math.min(this.at(nowMs), acceptableBytes);
     this.#believedUntilMs = nowMs + LIMIT_BELIEVED_MS;
   }
 }
 
-/** Parts of a compressed batch compress less well than the whole; if that is not enough, they are divided again. */
+/**
+ * Safety factor for splitting a compressed batch, because smaller batches compress less well. Parts that are still
+ * too large are split again.
+ */
 const COMPRESSION_MARGIN = 0.9;
 
-/** True when parts of `batch` may be accepted: it is certainly not in the log, and has records to divide. */
+/**
+ * Returns whether `batch` can be split: it was rejected as too large, has several records, and is known not to be
+ * in the log.
+ */
 export function canSplit(batch: PendingBatch, error: BellwetherError): boolean {
   return error.reason === 'RECORD_BATCH_TOO_LARGE' && batch.recordCount > 1 && batch.doubt === undefined;
 }
 
-/** False for a refusal made on the way, by something that does not know the topic. */
+/**
+ * Returns whether the error contains the size limit. Errors from the transport layer do not, because it does not
+ * know the topic.
+ */
 export function namesLimit(refusal: BellwetherError): boolean {
   return refusal.metadata['limit_bytes'] !== undefined;
 }
 
 /**
- * Bytes that a batch like this one may have before compression, so that it is not refused again; always less than it
- * has, so that dividing it comes to an end.
+ * Estimates the largest uncompressed batch size that the broker will accept. The result is always smaller than
+ * `batch`, so repeated splitting terminates.
  */
 export function acceptableBytes(batch: PendingBatch, refusal: BellwetherError): number {
   const limitBytes = Number(refusal.metadata['limit_bytes'] ?? Number.NaN);

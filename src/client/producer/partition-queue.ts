@@ -1,7 +1,7 @@
 /**
- * The batches of one partition: one that grows, those that wait, and those in flight. Keeps their order over
- * retries: after a failure nothing new is sent until every batch in flight has its answer; then those that may be
- * sent again go first, in order.
+ * Queues the open, ready and in-flight batches of one partition, and preserves their order across retries. After a
+ * failure, nothing new is sent until every in-flight batch has a response. The retriable batches are then sent
+ * first, in their original order.
  */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { LogRecord } from '../../records/log-record.js';
@@ -23,10 +23,13 @@ import {
 import type { Route } from '../network/retry.js';
 import type { PartitionRef } from '../types/types-base.js';
 
-/** Longest wait for a commit that a broker takes, in milliseconds. */
+/** Largest commit timeout that a broker accepts in a produce request, in milliseconds. */
 const COMMIT_WAIT_MAX_MS = 30_000;
 
-/** How long after its deadline a batch in flight may still be answered, in milliseconds: its broker knows the deadline. */
+/**
+ * Grace period after an in-flight batch's deadline, in milliseconds. The broker enforces the same deadline, so its
+ * response should arrive within this time.
+ */
 const ANSWER_GRACE_MS = 500;
 
 interface Flight {
@@ -37,7 +40,7 @@ interface Flight {
 
 export class PartitionQueue implements Pumped {
   readonly ref: PartitionRef;
-  /** Identity of the topic that its batches are for. Empty: whichever has the name. */
+  /** Topic ID to send with each batch. If empty, the broker matches the topic by name only. */
   topicId = '';
   readonly #context: QueueContext;
   readonly #effect: Effect;
@@ -46,15 +49,18 @@ export class PartitionQueue implements Pumped {
   #waiting: PendingBatch[] = [];
   readonly #inFlight: Flight[] = [];
   #failed: PendingBatch[] = [];
-  /** Of those since the last batch that was acknowledged. */
+  /** Most recent error since the last acknowledged batch. */
   #lastFailure: BellwetherError | undefined;
-  /** A batch that had its place in the sequence was given up: those behind it are refused until the next epoch. */
+  /**
+   * Whether a batch failed permanently after it was assigned a sequence number. The broker rejects later batches
+   * until the producer epoch is bumped.
+   */
   #hasGap = false;
   #sequence: ProducerSequence | undefined;
   #usedId: number | undefined;
   #route: Route | undefined;
   #leader: { readonly stream: ProduceStream; readonly asked: Asked } | undefined;
-  /** True while the leader is being found, or a pause before that goes on. */
+  /** Whether a leader lookup, or the backoff before one, is in progress. */
   #isFinding = false;
   #isPreparing = false;
   #hops = 0;
@@ -69,7 +75,7 @@ export class PartitionQueue implements Pumped {
     this.#effect = context.producerId === undefined ? 'write' : 'idempotent_write';
   }
 
-  /** Batches without an outcome, oldest first. */
+  /** All incomplete batches, oldest first. */
   get batches(): PendingBatch[] {
     const open = this.#open === undefined ? [] : [this.#open];
     return [...this.#inFlight.map(({ batch }) => batch), ...this.#failed, ...this.#waiting, ...open];
@@ -79,7 +85,7 @@ export class PartitionQueue implements Pumped {
     return this.#inFlight.length + this.#failed.length + this.#waiting.length + (this.#open ? 1 : 0);
   }
 
-  /** Appends to the batch that grows, or begins one. */
+  /** Appends a record to the open batch, or to a new batch if it does not fit. */
   append(record: LogRecord, nowMs: number): PendingBatch {
     if (this.#open?.tryAppend(record) === true) return this.#open;
     this.seal();
@@ -98,7 +104,7 @@ export class PartitionQueue implements Pumped {
     if (this.#open === batch) this.#isRipe = true;
   }
 
-  /** The batch that grows takes no more records. */
+  /** Closes the open batch to further records and queues it for sending. */
   seal(): void {
     if (this.#open === undefined) return;
     this.#waiting.push(this.#open);
@@ -126,7 +132,7 @@ export class PartitionQueue implements Pumped {
     }
   }
 
-  /** Gives up what is past its deadline. */
+  /** Fails all batches whose delivery deadline has passed. */
   expire(nowMs: number): void {
     const late = (batch: PendingBatch): boolean => batch.deadlineMs <= nowMs;
     if (this.#open !== undefined && late(this.#open)) this.seal();
@@ -135,12 +141,12 @@ export class PartitionQueue implements Pumped {
     this.#waiting = this.#waiting.filter(({ isSettled }) => !isSettled);
     for (const flight of [...this.#inFlight]) {
       if (flight.batch.deadlineMs + ANSWER_GRACE_MS > nowMs) continue;
-      const message = `no answer came from ${flight.attempt.asked.address} before the deadline`;
+      const message = `no response from ${flight.attempt.asked.address} before the delivery timeout`;
       this.#answered(flight, { ok: false, error: new BellwetherError('REQUEST_TIMEOUT', message) });
     }
   }
 
-  /** Gives up all that is not in flight. */
+  /** Fails all batches that are waiting to be sent. */
   abandon(error: BellwetherError): void {
     this.seal();
     for (const batch of this.#waiting.splice(0)) this.#giveUp(batch, error);
@@ -158,7 +164,7 @@ export class PartitionQueue implements Pumped {
     return this.#context.producerId !== undefined && this.#sequence === undefined;
   }
 
-  /** True while `batch` is being compressed. */
+  /** Starts compressing `batch` if necessary, and returns whether compression is still in progress. */
   #prepares(batch: PendingBatch): boolean {
     const preparing = batch.prepare(this.#context.compressor);
     if (preparing === undefined) return false;
@@ -191,7 +197,7 @@ export class PartitionQueue implements Pumped {
   }
 
   #answered(flight: Flight, answer: Answer): void {
-    if (flight.isOver) return; // It was given up, and its broker answered all the same.
+    if (flight.isOver) return; // Ignore a late response to an aborted or expired attempt.
     flight.isOver = true;
     this.#context.endAttempt(flight.attempt);
     this.#inFlight.splice(this.#inFlight.indexOf(flight), 1);
@@ -224,7 +230,10 @@ export class PartitionQueue implements Pumped {
     else this.#giveUp(batch, error);
   }
 
-  /** The topic is gone, or another one: what waits was meant for partitions of the old one. */
+  /**
+   * Invalidates the topic's metadata after an unknown-topic error. If the topic was recreated, also fails the
+   * queued batches, because they were partitioned for the old topic.
+   */
   #denied(error: BellwetherError): void {
     this.#context.denied(this.ref.topic, this.topicId);
     if (error.reason !== 'UNKNOWN_TOPIC_ID') return;
@@ -232,7 +241,7 @@ export class PartitionQueue implements Pumped {
     this.topicId = '';
   }
 
-  /** True when a batch was refused only because one before it had been. */
+  /** Returns whether a batch was rejected as out of order only because an earlier batch had failed. */
   #isBehindAnother({ reason }: { readonly reason: string }): boolean {
     return reason === 'OUT_OF_ORDER_SEQUENCE' && (this.#failed.length > 0 || this.#hasGap);
   }
@@ -243,7 +252,10 @@ export class PartitionQueue implements Pumped {
     this.#context.settled(batch);
   }
 
-  /** Begins the next epoch. What may be in the log under the old one must not be sent under the new one. */
+  /**
+   * Bumps the producer epoch to recover from a sequence gap. Batches with an unknown outcome are failed, because
+   * the broker could not deduplicate them under the new epoch.
+   */
   #bridgeGap(): void {
     this.#hasGap = false;
     if (this.#sequence?.bump() !== true) this.#sequence = undefined;
@@ -255,20 +267,20 @@ export class PartitionQueue implements Pumped {
     this.#hasGap = false;
   }
 
-  /** Every batch in flight has its answer: those that failed wait again, before all others. */
+  /** Moves the failed batches to the front of the queue for a retry. Called when no batches are in flight. */
   async #recover(): Promise<void> {
     const failed = this.#failed.sort((a, b) => a.serial - b.serial);
     this.#failed = [];
     const again = failed.flatMap((batch) => this.#divided(batch));
     this.#waiting = [...again, ...this.#waiting];
-    // None is in flight: those that wait are all that there is, but for the one that grows.
+    // Renumber the batches to match the new queue order. This is safe because none is in flight.
     for (const batch of this.batches) batch.serial = this.#serial++;
     this.#leader = undefined;
     if (again.length === failed.length) await this.#pauseAfter(this.#lastFailure);
     this.pump();
   }
 
-  /** The batch, or if it was refused as too large, its parts. */
+  /** Returns the parts of `batch` if it was rejected as too large, and otherwise the batch itself. */
   #divided(batch: PendingBatch): readonly PendingBatch[] {
     const { refusal } = batch;
     if (refusal === undefined || !canSplit(batch, refusal)) return [batch];
@@ -278,7 +290,7 @@ export class PartitionQueue implements Pumped {
     return batch.split(bytesMax);
   }
 
-  /** A pause, unless another broker may know better at once. */
+  /** Reports the retry and backs off, unless the error can be retried immediately on another broker. */
   async #pauseAfter(error: BellwetherError | undefined): Promise<void> {
     if (error !== undefined) this.#context.retried(error, this.batches[0]);
     if (error !== undefined && isElsewhereAtOnce(error) && this.#hops < HOPS_WITHOUT_PAUSE_MAX) {
@@ -318,7 +330,8 @@ export class PartitionQueue implements Pumped {
       if (isTopicDenied(failure)) this.#context.denied(this.ref.topic, this.topicId);
       this.abandon(failure);
     } else {
-      // A look-up that the deadline cut short tells less than one that was answered.
+      // Prefer an earlier broker error to a lookup that was cut short by the deadline, because it is more
+      // informative.
       const isCut = failure.reason === 'CONNECTION_FAILED';
       for (const batch of this.batches) batch.refusal = (isCut ? batch.refusal : undefined) ?? failure;
       await this.#pauseAfter(failure);

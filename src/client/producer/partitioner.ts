@@ -1,16 +1,17 @@
 /**
- * Which partition a record goes to: by its key as Kafka's default partitioner does (murmur2), and without a key to
- * one partition for as long as its batch takes records (KIP-480), then to the less busy of two others.
+ * Chooses the partition for a record. Records with a key use the murmur2 hash, like Kafka's default partitioner.
+ * Records without a key stick to one partition until its batch closes (KIP-480), and then move to the less loaded
+ * of two random partitions.
  */
 import { partitionForKey } from '../../records/murmur2.js';
 
-/** The partitions of one topic, as one producer spreads its records over them. */
+/** Partitioner for one topic in one producer. */
 export class Partitioner {
   readonly #partitionCount: number;
   readonly #batchesOf: (partition: number) => number;
   #sticky: number | undefined;
 
-  /** `batchesOf` tells how many batches of a partition have no outcome yet. */
+  /** @param batchesOf Returns the number of incomplete batches of a partition. */
   constructor(partitionCount: number, batchesOf: (partition: number) => number) {
     this.#partitionCount = partitionCount;
     this.#batchesOf = batchesOf;
@@ -22,12 +23,14 @@ export class Partitioner {
     return this.#sticky;
   }
 
-  /** The batch of `partition` takes no more records. */
+  /** Releases the sticky partition when its batch is closed. */
   sealed(partition: number): void {
     if (this.#sticky === partition) this.#sticky = undefined;
   }
 
-  /** The better of two at random: never one without a leader for long, where batches pile up. */
+  /**
+   * Picks the less loaded of two random partitions. This avoids leaderless partitions, whose batches accumulate.
+   */
   #next(): number {
     const one = Math.floor(Math.random() * this.#partitionCount);
     const other = Math.floor(Math.random() * this.#partitionCount);

@@ -1,4 +1,4 @@
-/** One batch of one partition on its way: its records, and one promise for all of them. */
+/** A producer batch for one partition, with a single promise for all of its records. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { LISTED_RECORDS_MAX } from '../../base/limits.js';
 import { BatchBuilder, type BatchMemory } from '../../records/batch-builder.js';
@@ -11,35 +11,35 @@ import { partitionName } from '../routing/metadata-cache.js';
 import { placeBehind } from './producer-sequence.js';
 import type { PartitionRef } from '../types/types-base.js';
 
-/** Where the records of a batch stand. */
+/** Log position of an acknowledged batch. */
 export interface BatchPlace {
-  /** Of the first record; -1 with acks 0. */
+  /** Offset of the first record, or -1 if `acks` is 0. */
   readonly baseOffset: number;
   readonly term: number;
 }
 
-/** A batch as it is sent. */
+/** An encoded batch that is ready to send. */
 export interface Sendable {
   readonly recordBatch: Uint8Array;
-  /** Bytes in front of it, in its memory, that may be written over. */
+  /** Number of bytes before `recordBatch` in its buffer that the encoder can overwrite. */
   readonly headroomBytes: number;
 }
 
-/** From its first record to its outcome. */
+/** A batch from its first appended record until it is acknowledged or fails. */
 export class PendingBatch {
-  /** Place in the order of its partition. */
+  /** Position of the batch in its partition's send order. */
   serial: number;
   readonly settled: Promise<BatchPlace>;
   readonly createdMs: number;
   readonly deadlineMs: number;
-  /** The place in the producer's sequence, once it was sent; kept over retries. */
+  /** Producer ID, epoch and base sequence. They are assigned on the first send and reused for retries. */
   producer: BatchProducer | undefined;
-  /** The first failure after which it may be in the log. */
+  /** First error with outcome UNKNOWN. If it is set, the batch may be in the log. */
   doubt: BellwetherError | undefined;
-  /** The last failure after which it is certainly not. */
+  /** Most recent error from an attempt that did not append the batch. */
   refusal: BellwetherError | undefined;
   isSettled = false;
-  /** The batches that its records went on in, when it had to be divided; set before it is settled. */
+  /** Smaller batches into which this batch was split. Set before `settled` resolves. */
   parts: readonly PendingBatch[] | undefined;
   #sends = 0;
   readonly #memory: BatchMemory;
@@ -59,16 +59,16 @@ export class PendingBatch {
       this.#resolve = resolve;
       this.#reject = reject;
     });
-    // Whoever sent the records has promises made of this one.
+    // Prevent an unhandled rejection. Callers receive the error through promises derived from this one.
     this.settled.catch(() => undefined);
   }
 
-  /** Before compression. */
+  /** Batch size in bytes before compression. */
   get sizeBytes(): number {
     return this.#builder.sizeBytes;
   }
 
-  /** As it is sent. */
+  /** Batch size in bytes on the wire, after any compression. */
   get sentBytes(): number {
     const compressed = this.#compressed;
     return compressed === undefined ? this.sizeBytes : BATCH_HEADER_BYTES + compressed.body.length;
@@ -82,7 +82,7 @@ export class PendingBatch {
     return this.#builder.tryAppend(record);
   }
 
-  /** Compresses, once; undefined when there is nothing to wait for any more. Never rejects. */
+  /** Compresses the batch once. Returns undefined if there is nothing to wait for. The promise never rejects. */
   prepare(compressor: Compressor | undefined): Promise<void> | undefined {
     if (compressor === undefined || this.#compressed !== undefined) return undefined;
     this.#compressing ??= compressor(this.#builder.body).then(
@@ -90,14 +90,14 @@ export class PendingBatch {
         this.#compressed = compressed;
       },
       () => {
-        // Out of memory, say: the batch goes as it is.
+        // If compression fails, for example for lack of memory, send the batch uncompressed.
         this.#compressed = { compression: 0, body: this.#builder.body };
       },
     );
     return this.#compressing;
   }
 
-  /** The batch as it is sent now, with `producer` in it. */
+  /** Encodes the batch for one send attempt, with the current `producer` fields in its header. */
   take(): Sendable {
     this.#sends += 1;
     const isFirst = this.#sends === 1 && this.#compressed === undefined;
@@ -106,8 +106,9 @@ export class PendingBatch {
   }
 
   /**
-   * Divides it into batches of `bytesMax` before compression, or of one larger record. They take its place, also in the
-   * sequence of the producer; it is settled once all of them are.
+   * Splits the batch into parts of at most `bytesMax` before compression. A larger record gets a part of its own.
+   * The parts inherit this batch's queue position and sequence numbers, and this batch settles when all of them
+   * have settled.
    */
   split(bytesMax: number): readonly PendingBatch[] {
     const parts: PendingBatch[] = [];
@@ -128,10 +129,10 @@ export class PendingBatch {
     return parts;
   }
 
-  /** Its broker has answered. */
+  /** Completes the batch after the broker has acknowledged it. */
   resolve(place: BatchPlace): void {
     this.isSettled = true;
-    // One that was sent again may still be read by the stream that had it first.
+    // Do not reuse the buffer of a retried batch, because the stream of an earlier attempt may still be reading it.
     if (this.#sends === 1) this.#builder.release();
     this.#resolve(place);
   }
@@ -143,20 +144,23 @@ export class PendingBatch {
 }
 
 /**
- * A record that never left.
+ * Creates the error for a batch that expired before it was sent.
  *
- * @param ahead Why those before it have not been acknowledged since, as far as that is known.
+ * @param ahead Most recent error of an earlier batch in the same partition, if any.
  */
 export function sendTimeout(ref: PartitionRef, ahead: BellwetherError | undefined): BellwetherError {
-  const late = `the records for ${partitionName(ref)} were not sent before their deadline`;
-  const why = ahead === undefined ? '' : `; those before them failed with ${ahead.reason}: ${ahead.message}`;
+  const late = `records for ${partitionName(ref)} were not sent before the delivery timeout`;
+  const why = ahead === undefined ? '' : `; earlier records failed with ${ahead.reason}: ${ahead.message}`;
   return new BellwetherError('SEND_TIMEOUT', late + why, {
     metadata: { topic: ref.topic, partition: String(ref.partition) },
     cause: ahead,
   });
 }
 
-/** The error to report of a batch that failed with `last`: that it may be in the log is said before all else. */
+/**
+ * Selects the error to report for a batch whose final failure was `last`. An earlier UNKNOWN outcome takes
+ * precedence.
+ */
 export function verdict({ doubt, refusal }: PendingBatch, last: BellwetherError): BellwetherError {
   if (doubt !== undefined && doubt !== last) {
     return new BellwetherError(doubt.reason, `${doubt.message}; then ${last.reason}: ${last.message}`, {
@@ -165,6 +169,6 @@ export function verdict({ doubt, refusal }: PendingBatch, last: BellwetherError)
       cause: last,
     });
   }
-  // What stood in the way says more than that the time ran out.
+  // The error that blocked the batch is more informative than the timeout.
   return last.reason === 'SEND_TIMEOUT' ? (refusal ?? last) : last;
 }

@@ -1,6 +1,7 @@
 /**
- * The requests of a ProduceStream as bytes. By hand, as this is the hot path: the generated encoder copies a batch
- * twice, this one not at all where the batch has room in front of it. A test holds the two together.
+ * Custom protobuf encoder for ProduceStream requests, which are on the hot path. The generated encoder copies each
+ * batch twice, whereas this one makes no copy if the batch's buffer has enough headroom. A test checks that the two
+ * are compatible.
  */
 import type { Acks } from '../../../gen/bellwether/v1/log_service.js';
 import { invariant } from '../../base/invariant.js';
@@ -14,16 +15,16 @@ import {
   writeVarint,
 } from '../../wire/protobuf.js';
 
-/** What one request carries. Field numbers: proto/bellwether/v1/log_service.proto. */
+/** Fields of one ProduceStream request. The field numbers are in proto/bellwether/v1/log_service.proto. */
 export interface StreamedBatch {
   readonly requestId: number;
   readonly topic: string;
-  /** Empty: whichever topic has the name. */
+  /** Expected topic ID. If empty, the broker matches the topic by name only. */
   readonly topicId: string;
   readonly partition: number;
   readonly acks: Acks;
   readonly recordBatch: Uint8Array;
-  /** Bytes in front of `recordBatch`, in its memory, that may be written over. */
+  /** Number of bytes before `recordBatch` in its buffer that the encoder can overwrite. */
   readonly headroomBytes: number;
   readonly timeoutMs: number;
 }
@@ -55,7 +56,7 @@ function frontSize(batch: StreamedBatch): number {
   );
 }
 
-/** The batch stands last, behind all that is in front of it. */
+/** Writes all fields that precede the batch bytes. The record batch is encoded as the last field. */
 function writeFront(bytes: Buffer, batch: StreamedBatch, frontBytes: number): void {
   let at = writeNumberField(bytes, 0, REQUEST_TAG.REQUEST_ID, batch.requestId);
   at = writeTextField(bytes, at, REQUEST_TAG.TOPIC, batch.topic);
@@ -65,7 +66,7 @@ function writeFront(bytes: Buffer, batch: StreamedBatch, frontBytes: number): vo
   at = writeTextField(bytes, at, REQUEST_TAG.TOPIC_ID, batch.topicId);
   bytes[at] = REQUEST_TAG.RECORD_BATCH;
   at = writeVarint(bytes, at + 1, batch.recordBatch.length);
-  invariant(at === frontBytes, 'the fields in front of a batch have the size that was computed', {
+  invariant(at === frontBytes, 'the encoded request prefix has the computed size', {
     at,
     frontBytes,
   });

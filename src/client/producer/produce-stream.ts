@@ -1,4 +1,6 @@
-/** One ProduceStream of one broker: requests out, each with one answer, and what is unanswered. */
+/**
+ * A bidirectional ProduceStream call to one broker. Matches responses to requests and limits the data in flight.
+ */
 import { Metadata } from '@grpc/grpc-js';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { LogServiceService } from '../../../gen/bellwether/v1/log_service.js';
@@ -12,19 +14,19 @@ import type { Lifetime } from '../base/lifetime.js';
 import { encodeStreamedBatch } from './produce-codec.js';
 import type { StreamedBatch } from './produce-codec.js';
 
-/** Bytes of batches without an answer that one stream carries at most; a broker reads no more. */
+/** Maximum number of in-flight bytes per stream. The broker stops reading the stream at this limit. */
 const UNANSWERED_BYTES_MAX = 4 * 1024 * 1024;
 
-/** With this many batches without an answer, a batch that could still grow waits for one of them. */
+/** Number of in-flight batches at which a partially filled batch waits for a response instead of being sent. */
 const EAGER_BATCHES_MAX = 4;
 
-/** Batches without an answer that one stream carries at most; a broker reads no more. */
+/** Maximum number of in-flight batches per stream. The broker stops reading the stream at this limit. */
 const UNANSWERED_BATCHES_MAX = 1000;
 
-/** A stream that has had nothing to do for this long is ended, in milliseconds: an open one holds the process. */
+/** Idle time in milliseconds after which a stream is closed, because an open stream keeps the process alive. */
 const IDLE_MS_MAX = 200;
 
-/** What became of a batch. */
+/** Result of sending one batch. */
 export type Answer =
   | { readonly ok: true; readonly baseOffset: number; readonly term: number }
   | { readonly ok: false; readonly error: BellwetherError };
@@ -34,7 +36,10 @@ interface Unanswered {
   readonly settle: (answer: Answer) => void;
 }
 
-/** An open stream. `onRoom` is called when one that was full takes batches again. */
+/**
+ * An open produce stream. It calls `onCapacity` after each response and when it closes, so that waiting queues can
+ * proceed.
+ */
 export class ProduceStream {
   readonly address: string;
   readonly #connection: Connection;
@@ -66,22 +71,22 @@ export class ProduceStream {
     }, IDLE_MS_MAX).unref();
     this.#call.on('data', (response: ProduceStreamResponse) => this.#answered(response));
     this.#call.on('error', (error) => this.#end(fromServiceError(error)));
-    this.#call.on('end', () => this.#end(new BellwetherError('CONNECTION_LOST', 'the stream was ended')));
+    this.#call.on('end', () => this.#end(new BellwetherError('CONNECTION_LOST', 'the stream was closed')));
   }
 
-  /** False once the stream has ended, or is ending: another one is needed. */
+  /** Whether the stream accepts new batches. False once it is closing or closed. */
   get isOpen(): boolean {
     return this.#ended === undefined && !this.#isEnding;
   }
 
-  /** True when a batch may be sent now; `canGrow` says that it is not full. */
+  /** Returns whether a batch can be sent now. `canGrow` is true for a batch that is not yet full. */
   hasRoom(canGrow: boolean): boolean {
     const { size } = this.#unanswered;
     if (canGrow) return size < EAGER_BATCHES_MAX;
     return this.#unansweredBytes < UNANSWERED_BYTES_MAX && size < UNANSWERED_BATCHES_MAX;
   }
 
-  /** Sends a batch. `settle` is called once, later, and not from within. The stream must be open. */
+  /** Sends a batch on the stream, which must be open. `settle` is called exactly once, asynchronously. */
   send(batch: Omit<StreamedBatch, 'requestId'>, settle: (answer: Answer) => void): void {
     const requestId = this.#nextId;
     this.#nextId += 1;
@@ -91,7 +96,7 @@ export class ProduceStream {
     this.#call.write({ ...batch, requestId });
   }
 
-  /** No more batches; those under way are still answered. */
+  /** Half-closes the stream. In-flight batches still receive their responses. */
   end(): void {
     if (!this.isOpen) return;
     this.#isEnding = true;
@@ -115,7 +120,7 @@ export class ProduceStream {
     clearTimeout(this.#idle);
     this.#forget();
     this.#connection.leave();
-    this.#ended = unanswered(this.#connection, cause);
+    this.#ended = streamClosedError(this.#connection, cause);
     const lost = [...this.#unanswered.values()];
     this.#unanswered.clear();
     this.#unansweredBytes = 0;
@@ -125,14 +130,14 @@ export class ProduceStream {
 }
 
 /**
- * What became of a batch without an answer: that cannot be known, unless gRPC never sent it, or the broker refused
- * the stream, of which it then has read nothing.
+ * Returns the error for batches that were in flight when the stream closed. Their outcome is UNKNOWN, unless gRPC
+ * never sent them or the broker rejected the stream without reading from it.
  */
-function unanswered(connection: Connection, cause: BellwetherError): BellwetherError {
+function streamClosedError(connection: Connection, cause: BellwetherError): BellwetherError {
   if (cause.reason === 'TOO_MANY_STREAMS') return cause;
   if (cause.reason === 'CONNECTION_FAILED' || cause.outcome === 'UNKNOWN') return failedOn(connection, cause);
   const { address } = connection;
-  const message = `the stream to ${address} ended without an answer: ${cause.message}`;
+  const message = `the stream to ${address} closed without a response: ${cause.message}`;
   return new BellwetherError('CONNECTION_LOST', message, {
     metadata: { ...cause.metadata, address },
     leaderHint: cause.leaderHint,

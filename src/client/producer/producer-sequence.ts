@@ -1,22 +1,22 @@
 /**
- * The numbers by which the broker knows the batches of one partition again: producer id, epoch and sequence, as in
- * Kafka (KIP-98). A gap that can never be filled, as a batch was given up, is answered by the next epoch, which
- * begins at 0 (KIP-360). The epoch is each partition's own: brokers keep it so.
+ * Producer ID, epoch and sequence numbers, which the broker uses to deduplicate a partition's batches (KIP-98). If
+ * a failed batch leaves a permanent sequence gap, the producer bumps the epoch and restarts at sequence 0
+ * (KIP-360). Brokers track the epoch separately for each partition.
  */
 import type { BatchProducer } from '../../records/batch-header.js';
 
-/** Sequences are int32 and begin at 0 again. */
+/** Size of the sequence number space. Sequence numbers are int32 values that wrap around to 0. */
 const SEQUENCES = 2 ** 31;
 
-/** Epochs are int16. */
+/** Highest producer epoch. Epochs are int16 values. */
 const EPOCH_MAX = 32_767;
 
-/** The place `recordCount` records behind another one. */
+/** Returns a copy of `producer` whose base sequence is advanced by `recordCount`. */
 export function placeBehind(place: BatchProducer, recordCount: number): BatchProducer {
   return { ...place, baseSequence: (place.baseSequence + recordCount) % SEQUENCES };
 }
 
-/** The sequence of one partition. */
+/** Allocates the sequence numbers of one partition. */
 export class ProducerSequence {
   readonly #id: number;
   #epoch = 0;
@@ -26,14 +26,17 @@ export class ProducerSequence {
     this.#id = id;
   }
 
-  /** The place of the next `recordCount` records. */
+  /** Reserves sequence numbers for `recordCount` records, and returns the producer fields for their batch. */
   take(recordCount: number): BatchProducer {
     const producer = { id: this.#id, epoch: this.#epoch, baseSequence: this.#next };
     this.#next = (this.#next + recordCount) % SEQUENCES;
     return producer;
   }
 
-  /** Begins the next epoch. False when there is none: another producer id is needed. */
+  /**
+   * Increments the epoch and resets the sequence. Returns false if the epochs are exhausted and a new producer ID
+   * is needed.
+   */
   bump(): boolean {
     if (this.#epoch === EPOCH_MAX) return false;
     this.#epoch += 1;

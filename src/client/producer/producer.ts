@@ -1,4 +1,7 @@
-/** The producer: takes records, puts them into the batches of their partitions, and keeps the bounds. */
+/**
+ * Batching producer. Appends records to per-partition batches and enforces the buffer limit and the delivery
+ * timeout.
+ */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { invariant } from '../../base/invariant.js';
 import type { LogRecord } from '../../records/log-record.js';
@@ -35,10 +38,10 @@ import type {
 } from '../types/types-producer.js';
 import type { PartitionRef } from '../types/types-base.js';
 
-/** How often deadlines are looked at, in milliseconds, while anything has no outcome. */
+/** Interval between delivery timeout checks while records are pending, in milliseconds. */
 const DEADLINE_LOOK_MS = 100;
 
-/** Batches of one partition in flight at most: brokers deduplicate only the last five of a producer. */
+/** Maximum number of in-flight batches per partition. Brokers deduplicate only a producer's last five batches. */
 const IN_FLIGHT_MAX = 5;
 
 const KIB = 1024;
@@ -53,7 +56,7 @@ const OPTIONS = {
   compression: true,
 } as const;
 
-/** @throws BellwetherError INVALID_REQUEST when an option is unknown or out of its bounds. */
+/** @throws BellwetherError INVALID_REQUEST if an option is unknown or out of range. */
 export function createProducer(session: Session, options: ProducerOptions = {}): Producer {
   checkNames('producer', options, OPTIONS);
   return new BatchingProducer(session, options);
@@ -69,9 +72,14 @@ class BatchingProducer implements Producer {
   readonly #lingerMs: number;
   readonly #deliveryTimeoutMs: number;
   readonly #queues = new Map<string, PartitionQueue>();
-  /** Those of topics that were deleted and created again, until their last batches are refused. */
+  /**
+   * Queues of topics that were deleted and recreated. They are retained until their remaining batches have failed.
+   */
   #outdated: PartitionQueue[] = [];
-  /** Queues to be pumped once this turn of the event loop is over, when all of its records are in. */
+  /**
+   * Queues to drain after the current event loop iteration, so that records sent in the same iteration share a
+   * batch.
+   */
   readonly #touched = new Set<Pumped>();
   #pumps = false;
   #id: Promise<ProducerIdentity> | undefined;
@@ -158,7 +166,7 @@ class BatchingProducer implements Producer {
       this.#sealAll();
       await Promise.allSettled(batches.map(({ settled }) => settled));
       if (!this.#buffer.isWaitedFor) return;
-      await this.#lifetime.sleep(1); // Those that waited are let in as the buffer empties.
+      await this.#lifetime.sleep(1); // Waiting sends are admitted as buffer space is freed.
     }
   }
 
@@ -174,7 +182,10 @@ class BatchingProducer implements Producer {
     return this.close();
   }
 
-  /** Puts a record into its batch; undefined when there is no room, or its topic is not known yet. */
+  /**
+   * Appends a record to its partition's batch. Returns undefined if the buffer is full or the topic's metadata is
+   * not loaded.
+   */
   #take(topic: string, record: LogRecord, named: number | undefined): Taken | undefined {
     const bytes = memoryOf(record);
     if (!this.#buffer.hasRoom(bytes)) return undefined;
@@ -186,7 +197,10 @@ class BatchingProducer implements Producer {
     return { partition, batch, index: batch.recordCount - 1 };
   }
 
-  /** Takes records one behind the other. `outgoing` is what became of `given`. */
+  /**
+   * Buffers records in order, waiting for space if necessary. `outgoing` holds the converted record, or the
+   * validation error, for each entry of `given`.
+   */
   async #takeAll(
     topic: string,
     given: readonly OutgoingRecord[],
@@ -200,7 +214,7 @@ class BatchingProducer implements Producer {
       try {
         let taken = this.#takeAtOnce(topic, sendable(outgoing[index]), partition);
         if (taken === undefined) {
-          // The caller goes on from here.
+          // Copy the remaining records before the first await, because the caller can then modify its buffers.
           if (!isOwn) copyFrom(outgoing, index);
           isOwn = true;
           taken = await this.#takeInTurn(topic, sendable(outgoing[index]), partition);
@@ -212,7 +226,7 @@ class BatchingProducer implements Producer {
     }
   }
 
-  /** As `#take`, unless others wait already. */
+  /** Buffers a record immediately. Returns undefined if that is not possible or earlier sends are still waiting. */
   #takeAtOnce(topic: string, record: LogRecord, named: number | undefined): Taken | undefined {
     this.#checkSend(topic);
     return this.#buffer.isWaitedFor ? undefined : this.#take(topic, record, named);
@@ -227,7 +241,10 @@ class BatchingProducer implements Producer {
     return this.#buffer.wait(take, performance.now() + this.#deliveryTimeoutMs);
   }
 
-  /** One id for all partitions, and another one when one of them has used up the epochs of `used`. */
+  /**
+   * Returns the producer ID that all partitions share. Allocates a new ID if a partition has exhausted the epochs
+   * of `used`.
+   */
   async #producerId(used: number | undefined): Promise<number> {
     this.#id ??= initProducer(this.#session, undefined);
     try {
@@ -259,7 +276,7 @@ class BatchingProducer implements Producer {
     if (this.#closing !== undefined) throw closedError('producer');
   }
 
-  /** What the queues ask of this producer. */
+  /** Returns the callbacks through which the partition queues use this producer. */
   #services() {
     const session = this.#session;
     const streams = this.#streams;
@@ -281,7 +298,7 @@ class BatchingProducer implements Producer {
       sealed: (queue: Pumped) => this.#topics.sealed(queue.ref),
       settled: (batch: PendingBatch) => this.#buffer.release(batch),
       denied: (topic: string, topicId: string) => this.#topics.forget(topic, topicId),
-    };
+    } satisfies Partial<QueueContext>;
   }
 
   #began(queue: Pumped, batch: PendingBatch): void {
@@ -298,8 +315,8 @@ class BatchingProducer implements Producer {
     this.#touched.add(queue);
     if (this.#pumps) return;
     this.#pumps = true;
-    // A record alone leaves once the caller and the promises at hand are done. Those behind it wait for a turn of the
-    // event loop, in which more of them may come together.
+    // If the buffer is empty, drain on the next tick to minimize latency. Otherwise, wait one event loop iteration
+    // so that more records can join the batch.
     if (this.#buffer.bytes === 0) process.nextTick(() => this.#pump());
     else setImmediate(() => this.#pump());
   }
@@ -333,7 +350,7 @@ class BatchingProducer implements Producer {
     }, DEADLINE_LOOK_MS);
   }
 
-  /** The client is closed. */
+  /** Fails all unsent records when the client closes. */
   #abandon(): void {
     clearTimeout(this.#deadlineTimer);
     this.#buffer.refuse(closedError());
@@ -342,7 +359,7 @@ class BatchingProducer implements Producer {
 }
 
 function sendable(outgoing: Outgoing | undefined): LogRecord {
-  invariant(outgoing !== undefined, 'there is one for each record that was given');
+  invariant(outgoing !== undefined, 'every input record has a converted record or an error');
   if (outgoing instanceof BellwetherError) throw outgoing;
   return outgoing;
 }

@@ -1,4 +1,4 @@
-/** What the queues of one producer share: its settings, and what they ask of it. */
+/** Interfaces between a producer and its partition queues. */
 import type { Acks } from '../../../gen/bellwether/v1/log_service.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { BatchMemory } from '../../records/batch-builder.js';
@@ -10,26 +10,29 @@ import type { Effect } from '../network/retry-policy.js';
 import type { Route } from '../network/retry.js';
 import type { PartitionRef } from '../types/types-base.js';
 
-/** The batches of one partition, as its senders see them. */
+/** A partition queue, as seen by the components that schedule its sends. */
 export interface Pumped {
   readonly ref: PartitionRef;
-  /** Sends what may be sent now. */
+  /** Sends as many batches as the in-flight limits allow. */
   pump(): void;
-  /** `batch` has lingered for long enough. */
+  /** Marks `batch` as ready to send because its linger time has expired. */
   ripen(batch: PendingBatch): void;
 }
 
-/** Settings and services of the producer whose queue it is. */
+/** Settings and callbacks that a producer provides to its partition queues. */
 export interface QueueContext {
   readonly acks: Acks;
   readonly batchBytes: number;
   readonly memory: BatchMemory;
   readonly deliveryTimeoutMs: number;
   readonly lingers: boolean;
-  /** Batches of one partition in flight at most; brokers know the last 5 of an idempotent producer again. */
+  /**
+   * Maximum number of in-flight batches per partition. Brokers deduplicate the last five batches of an idempotent
+   * producer.
+   */
   readonly inFlightMax: number;
   readonly compressor: Compressor | undefined;
-  /** Undefined for a producer that is not idempotent. */
+  /** Returns a producer ID other than `used`. Undefined if the producer is not idempotent. */
   readonly producerId: ((used: number | undefined) => Promise<number>) | undefined;
   isClosed(): boolean;
   routeTo(ref: PartitionRef): Route;
@@ -37,15 +40,18 @@ export interface QueueContext {
   beginAttempt(asked: Asked, effect: Effect): Attempt;
   endAttempt(attempt: Attempt): void;
   sleep(pauseMs: number): Promise<void>;
-  /** Told before something is sent again why, and for which batch first. */
+  /** Called before a retry, with the error and the oldest pending batch. */
   retried(error: BellwetherError, oldest: PendingBatch | undefined): void;
-  /** The queue is to be pumped once `stream` has room; `canGrow` as there. */
+  /**
+   * Schedules `queue` to be drained when `stream` has capacity. `canGrow` is true if its next batch is not yet
+   * full.
+   */
   whenRoom(stream: ProduceStream, queue: Pumped, canGrow: boolean): void;
-  /** A batch begins; there is something to do for `queue` soon. */
+  /** Called when `queue` creates a batch, so that the producer can schedule a send. */
   began(queue: Pumped, batch: PendingBatch): void;
-  /** A batch takes no more records. */
+  /** Called when the open batch of `queue` is closed to further records. */
   sealed(queue: Pumped): void;
   settled(batch: PendingBatch): void;
-  /** A broker has denied the topic of that identity, or one of its partitions. */
+  /** Called when a broker reports that the topic with this ID, or one of its partitions, does not exist. */
   denied(topic: string, topicId: string): void;
 }

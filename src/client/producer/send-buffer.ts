@@ -1,11 +1,11 @@
-/** The bound on what one producer holds, and the sends that wait for room, in turn. */
+/** Enforces a producer's buffer limit, and queues the sends that are waiting for buffer space in FIFO order. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { PendingBatch } from './pending-batch.js';
 
-/** Sends that wait at most; their records are the caller's memory. */
+/** Maximum number of sends that can wait for buffer space. Their records do not count toward the buffer limit. */
 const WAITING_SENDS_MAX = 10_000;
 
-/** Where a record was put: the `index`-th of `batch`. */
+/** Location of a buffered record: its partition, its batch and its index in the batch. */
 export interface Taken {
   readonly partition: number;
   readonly batch: PendingBatch;
@@ -13,14 +13,14 @@ export interface Taken {
 }
 
 interface WaitingSend {
-  /** Undefined while there is no room. */
+  /** Tries to buffer the record. Returns undefined if it must keep waiting. */
   readonly take: () => Taken | undefined;
   readonly deadlineMs: number;
   readonly resolve: (taken: Taken) => void;
   readonly reject: (error: BellwetherError) => void;
 }
 
-/** Counts bytes; does not hold them. */
+/** Accounts for the memory that a producer's batches use. It does not store the records. */
 export class SendBuffer {
   readonly #bytesMax: number;
   readonly #bytesOf = new Map<PendingBatch, number>();
@@ -40,12 +40,15 @@ export class SendBuffer {
     return this.#waiting.length > 0;
   }
 
-  /** Batches without an outcome. */
+  /** All incomplete batches. */
   get batches(): PendingBatch[] {
     return [...this.#bytesOf.keys()];
   }
 
-  /** True when `bytes` more may be held; one that is larger than the bound alone, too. */
+  /**
+   * Returns whether `bytes` more bytes fit. An empty buffer always accepts a record, even one that exceeds the
+   * limit.
+   */
   hasRoom(bytes: number): boolean {
     return this.#bytes === 0 || this.#bytes + bytes <= this.#bytesMax;
   }
@@ -55,17 +58,17 @@ export class SendBuffer {
     this.#bytesOf.set(batch, (this.#bytesOf.get(batch) ?? 0) + bytes);
   }
 
-  /** `batch` has its outcome. */
+  /** Frees the buffer space of a completed batch and admits waiting sends. */
   release(batch: PendingBatch): void {
     this.#bytes -= this.#bytesOf.get(batch) ?? 0;
     this.#bytesOf.delete(batch);
     this.admit();
   }
 
-  /** Waits for `take` to find room, behind those that wait already. */
+  /** Queues a send after those that are already waiting, and resolves when `take` succeeds. */
   wait(take: () => Taken | undefined, deadlineMs: number): Promise<Taken> {
     if (this.#waiting.length >= WAITING_SENDS_MAX) {
-      const message = `the producer holds ${this.#bytes} bytes, and ${WAITING_SENDS_MAX} sends wait for room`;
+      const message = `the producer buffer is full (${this.#bytes} bytes) and the limit of ${WAITING_SENDS_MAX} waiting sends has been reached`;
       const metadata = { buffer_bytes: String(this.#bytes), sends_max: String(WAITING_SENDS_MAX) };
       return Promise.reject(new BellwetherError('SEND_BUFFER_FULL', message, { metadata }));
     }
@@ -74,7 +77,7 @@ export class SendBuffer {
     });
   }
 
-  /** Lets in as many as find room now. */
+  /** Admits waiting sends in order until one does not fit. */
   admit(): void {
     if (this.#isAdmitting) return;
     this.#isAdmitting = true;
@@ -85,7 +88,7 @@ export class SendBuffer {
         if (taken === undefined) break;
         resolve(taken);
       } catch (error) {
-        // Of the record itself, or of its topic.
+        // The record is invalid, or the metadata lookup for its topic failed.
         reject(asError(error));
       }
       admitted += 1;
@@ -94,17 +97,17 @@ export class SendBuffer {
     this.#isAdmitting = false;
   }
 
-  /** Rejects those that have waited until their deadline. */
+  /** Rejects the waiting sends whose deadline has passed. */
   expire(nowMs: number): void {
     const [first] = this.#waiting;
     if (first === undefined || first.deadlineMs > nowMs) return;
     const late = this.#waiting.filter(({ deadlineMs }) => deadlineMs <= nowMs);
     this.#waiting = this.#waiting.filter(({ deadlineMs }) => deadlineMs > nowMs);
-    const message = 'the buffer of the producer had no room before the deadline of the record';
+    const message = 'timed out waiting for space in the producer buffer';
     for (const { reject } of late) reject(new BellwetherError('SEND_TIMEOUT', message));
   }
 
-  /** Rejects all that wait. */
+  /** Rejects all waiting sends with `error`. */
   refuse(error: BellwetherError): void {
     for (const { reject } of this.#waiting.splice(0)) reject(error);
   }

@@ -1,42 +1,48 @@
-/** What became of records that were sent together: told by runs, which are in one batch and have its fate. */
+/**
+ * Collects the results of a `sendAll` call. Results are tracked per run: consecutive records that share a batch.
+ */
 import { invariant } from '../../base/invariant.js';
 import { fromServiceError } from '../../wire/status.js';
 import type { BatchPlace, PendingBatch } from './pending-batch.js';
 import type { Taken } from './send-buffer.js';
 import type { AppendedRange, RecordPlace, SettledRange } from '../types/types-producer.js';
 
-/** Records of one batch, one behind the other; `index` is that of the first. */
+/** Consecutive records in one batch. `index` is the position of the first record in the batch. */
 interface Run extends Taken {
   count: number;
 }
 
-/** A run, or a record that could not be sent. */
+/** A run of buffered records, or the result for a record that could not be buffered. */
 type Sent = Run | SettledRange;
 
-/** Runs in the order in which their records were given. */
+/** The runs of one `sendAll` call, in input order. */
 export class SentRuns {
   readonly #runs: Sent[] = [];
 
-  /** The next record was put into a batch. */
+  /** Records that the next input record was added to a batch. */
   taken(taken: Taken): void {
     const last = this.#runs.at(-1);
     if (last !== undefined && isRun(last) && isNext(last, taken)) last.count += 1;
     else this.#runs.push(runOf(taken));
   }
 
-  /** The next record could not be sent; `partition` where it was named. */
+  /** Records that the next input record was rejected. `partition` is set if the caller specified one. */
   refused(partition: number | undefined, error: unknown): void {
     this.#runs.push(notAcknowledged(partition, 1, error));
   }
 
-  /** Resolves once all are acknowledged. @throws BellwetherError of the first that failed */
+  /**
+   * Resolves when all records are acknowledged.
+   *
+   * @throws BellwetherError The error of the first batch that fails.
+   */
   async acknowledged(): Promise<AppendedRange[]> {
     const places = new Map<PendingBatch, BatchPlace>();
     const runs = await undivided(this.#runs, async (batch) => places.set(batch, await batch.settled));
     return runs.filter(isRun).map((run) => rangeOf(run, places.get(run.batch)));
   }
 
-  /** Resolves once all have their outcome. */
+  /** Resolves when every record has succeeded or failed. */
   async settled(): Promise<SettledRange[]> {
     const places = new Map<PendingBatch, BatchPlace>();
     const errors = new Map<PendingBatch, unknown>();
@@ -58,17 +64,21 @@ function isRun(sent: Sent): sent is Run {
   return 'batch' in sent;
 }
 
-/** No spread: one that adds a field is slow in Node 20. */
+/** Creates a run of one record. Avoids object spread, which is slow in Node 20 when it adds a field. */
 function runOf({ partition, batch, index }: Taken): Run {
   return { partition, batch, index, count: 1 };
 }
 
-/** True when `taken` stands behind the last record of `run`. */
+/** Returns whether a record directly follows the last record of `run` in the same batch. */
 function isNext(run: Run, { batch, index }: Taken): boolean {
   return run.batch === batch && run.index + run.count === index;
 }
 
-/** @throws BellwetherError of the batch. */
+/**
+ * Waits for a record to be acknowledged and returns its partition and offset.
+ *
+ * @throws BellwetherError if the record's batch fails.
+ */
 export async function place(taken: Taken): Promise<RecordPlace> {
   const { partition, batch, index } = taken;
   const found = await batch.settled;
@@ -78,7 +88,7 @@ export async function place(taken: Taken): Promise<RecordPlace> {
 }
 
 function rangeOf({ partition, index, count }: Run, found: BatchPlace | undefined): AppendedRange {
-  invariant(found !== undefined, 'an acknowledged batch has a place');
+  invariant(found !== undefined, 'an acknowledged batch has a log position');
   return { partition, baseOffset: offsetIn(found, index), recordCount: count, term: found.term };
 }
 
@@ -87,8 +97,8 @@ function offsetIn({ baseOffset }: BatchPlace, index: number): number {
 }
 
 /**
- * The same records in the batches that decide their fate. Waits for each batch, not for each run: records with keys go to
- * many partitions in turn, and each is a run then.
+ * Waits for all runs, and replaces the runs of split batches with runs in their parts. Awaits each batch once
+ * instead of each run, because keyed records alternate between partitions and can form one run each.
  */
 async function undivided(
   runs: readonly Sent[],
@@ -103,7 +113,7 @@ async function undivided(
   );
 }
 
-/** The same records in the batches that theirs was divided into; none when it was not. */
+/** Maps a run to the parts into which its batch was split. Returns an empty array if the batch was not split. */
 function partsOf({ partition, batch, index, count }: Run): Run[] {
   const runs: Run[] = [];
   let begin = 0;

@@ -1,4 +1,7 @@
-/** The partitioners of the topics that one producer sends to, which learn by themselves that partitions were added. */
+/**
+ * Holds a producer's partitioner for each topic, and refreshes topic metadata periodically to detect added
+ * partitions.
+ */
 import { inTurns } from '../../base/in-turns.js';
 import { fromServiceError } from '../../wire/status.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
@@ -10,24 +13,27 @@ import type { CallOptions, PartitionRef } from '../types/types-base.js';
 
 const NO_TOPIC = { topicId: '', partitions: [] } as const;
 
-/** How often it is asked how many partitions a topic has, in milliseconds. */
+/** Interval between metadata refreshes, in milliseconds. */
 const LOOK_MS = 10_000;
 
-/** A look takes this long at most, in milliseconds: it is tried again, and must not hold up the end of a process. */
+/** Timeout for a background refresh in milliseconds. It is short so that a refresh does not delay process exit. */
 const LOOK_TIMEOUT_MS = 1_000;
 
-/** A topic to which nothing was sent for this many looks is asked for again with its next record only: 5 minutes. */
+/**
+ * Number of refresh intervals without a record (5 minutes) after which a topic is no longer refreshed until its
+ * next record.
+ */
 const IDLE_LOOKS_MAX = 30;
 
-/** Topics that are asked for at the same time. */
+/** Maximum number of topics to refresh concurrently. */
 const ASKED_AT_ONCE = 8;
 
 interface KnownTopic {
-  /** Empty where the brokers are of a release that tells none. */
+  /** Topic ID. Empty if the brokers run a release without topic IDs. */
   readonly topicId: string;
   readonly partitionCount: number;
   readonly partitioner: Partitioner;
-  /** Looks since its last record. */
+  /** Number of refresh intervals since the last record was sent to the topic. */
   idleLooks: number;
 }
 
@@ -35,12 +41,12 @@ export class TopicPartitioners {
   readonly #session: Session;
   readonly #batchesOf: (ref: PartitionRef) => number;
   readonly #known = new Map<string, KnownTopic>();
-  /** Why a topic could not be learnt, while that is told. */
+  /** Metadata lookup errors by topic. An entry exists only while the waiting sends are being notified. */
   readonly #failures = new Map<string, BellwetherError>();
   readonly #asking = new Set<string>();
   readonly #onLearnt: () => void;
 
-  /** Asks until `lifetime` ends. */
+  /** Starts the periodic metadata refresh, which runs until `lifetime` closes. */
   constructor(
     session: Session,
     lifetime: Lifetime,
@@ -54,7 +60,12 @@ export class TopicPartitioners {
     lifetime.onClose(() => clearInterval(timer));
   }
 
-  /** Undefined while the topic is not known: `onLearnt` is called soon. @throws BellwetherError when it cannot be */
+  /**
+   * Returns the partition for a record. If the topic's metadata is not loaded, starts a lookup and returns
+   * undefined. `onMetadata` is called when the lookup completes.
+   *
+   * @throws BellwetherError if the metadata lookup failed.
+   */
   partitionOf(topic: string, key: Uint8Array | undefined): number | undefined {
     const known = this.#known.get(topic);
     if (known !== undefined) {
@@ -72,12 +83,12 @@ export class TopicPartitioners {
     this.#known.get(topic)?.partitioner.sealed(partition);
   }
 
-  /** Empty while it is not known. */
+  /** Returns the topic ID, or an empty string if it is not known. */
   idOf(topic: string): string {
     return this.#known.get(topic)?.topicId ?? '';
   }
 
-  /** The topic of that identity is gone, or has other partitions: it is asked for again with the next record. */
+  /** Discards the cached metadata for this topic ID, so that the next record triggers a new lookup. */
   forget(topic: string, topicId: string): void {
     if (topicId === '' || this.idOf(topic) === topicId) this.#known.delete(topic);
   }
@@ -100,13 +111,14 @@ export class TopicPartitioners {
     }
     this.#asking.delete(topic);
     this.#onLearnt();
-    // Those that waited have been told; whoever comes later has it asked for again.
+    // The waiting sends have received any error. Clear it so that later sends retry the lookup.
     this.#failures.delete(topic);
   }
 
   #learnt(topic: string, topicId: string, partitionCount: number): void {
     const known = this.#known.get(topic);
-    // A broker may be behind. That the topic is another one is told where its records are refused.
+    // A lagging broker can return stale metadata, so accept only a higher partition count for the same topic ID. A
+    // recreated topic is detected when the broker rejects a batch.
     const isNews =
       known === undefined || (known.topicId === topicId && known.partitionCount < partitionCount);
     if (!isNews) return;

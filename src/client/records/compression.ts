@@ -1,18 +1,18 @@
-/** Compression of record batches as the SDK's callers name it, and what they are told where it fails. */
+/** Compresses and decompresses record batches for the SDK, and converts codec failures to `BellwetherError`. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { CODEC, codecOf, DECOMPRESSED_BYTES_MAX } from '../../wire/codecs.js';
 import { checkedChoice } from '../base/checked-option.js';
 import type { Compression } from '../types/types-producer.js';
 
-/** Compresses the records of one batch, beside the event loop. */
+/** Compresses the records of one batch without blocking the event loop. */
 export type Compressor = (
   body: Uint8Array,
 ) => Promise<{ readonly compression: number; readonly body: Uint8Array }>;
 
 /**
- * What compresses so; undefined for `none`.
+ * Returns the compressor for a codec name, or undefined for `none`.
  *
- * @throws BellwetherError INVALID_REQUEST for another name, and when this Node has no zstd.
+ * @throws BellwetherError INVALID_REQUEST if the name is unknown, or this Node version cannot compress with zstd.
  */
 export function compressorFor(name: Compression): Compressor | undefined {
   checkedChoice<Compression>('compression', name, ['none', 'gzip', 'zstd']);
@@ -24,9 +24,10 @@ export function compressorFor(name: Compression): Compressor | undefined {
 }
 
 /**
- * The records of a batch that was compressed so.
+ * Decompresses the records of a batch.
  *
- * @throws BellwetherError UNSUPPORTED_RECORD_BATCH for a codec that nobody knows, CORRUPT_RECORD_BATCH when the bytes are damaged or come to more than 64 MiB.
+ * @throws BellwetherError UNSUPPORTED_RECORD_BATCH if the codec is unknown.
+ * @throws BellwetherError CORRUPT_RECORD_BATCH if the data is corrupt or decompresses to more than 64 MiB.
  */
 export function decompressed(body: Uint8Array, compression: number): Uint8Array {
   const codec = codecOf(compression);
@@ -43,13 +44,13 @@ export function decompressed(body: Uint8Array, compression: number): Uint8Array 
 }
 
 function noZstd(): BellwetherError {
-  const message = `to compress with zstd needs Node 22.15 or later; this is Node ${process.versions.node}`;
+  const message = `zstd compression requires Node 22.15 or later; this is Node ${process.versions.node}`;
   const metadata = { field: 'compression', compression: 'zstd', node: process.versions.node };
   return new BellwetherError('INVALID_REQUEST', message, { metadata });
 }
 
 function unknownCodec(compression: number): BellwetherError {
-  const message = `the record batch is compressed with codec ${compression}, which nobody knows`;
+  const message = `the record batch uses unknown compression codec ${compression}`;
   return new BellwetherError('UNSUPPORTED_RECORD_BATCH', message, {
     metadata: { compression: String(compression) },
   });

@@ -1,4 +1,4 @@
-/** A record batch on the consumer's side: decompressed and decoded when somebody asks for its records. */
+/** Consumer-side record batches, which are decompressed and decoded lazily when their records are requested. */
 import {
   BATCH_ATTRIBUTE,
   BATCH_HEADER_BYTES,
@@ -19,13 +19,16 @@ import type { ConsumedBatch } from '../types/types-consumer.js';
 import type { PartitionRef } from '../types/types-base.js';
 import type { ReadableRecord } from '../types/types-records.js';
 
-/** Where the partition stood when the batch was sent. */
+/** Log start offset and high watermark of the partition when the broker sent the batch. */
 export interface LogEnds {
   readonly highWatermark: number;
   readonly logStartOffset: number;
 }
 
-/** The records of `bytes` from `fromOffset` on; undefined when it has none. */
+/**
+ * Wraps an encoded batch, skipping records before `fromOffset`. Returns undefined if the whole batch precedes that
+ * offset.
+ */
 export function consumedBatch(
   ref: PartitionRef,
   bytes: Uint8Array,
@@ -48,7 +51,9 @@ export function consumedBatch(
   };
 }
 
-/** What is left of `batch` behind its first `handedOut` records, which have been decoded. */
+/**
+ * Returns the remainder of a decoded batch after its first `deliveredCount` records, or undefined if none remain.
+ */
 export function restOf(
   batch: ConsumedBatch,
   records: readonly ReadableRecord[],
@@ -61,10 +66,10 @@ export function restOf(
 }
 
 /**
- * The records of `bytes` from `fromOffset` on, at most `maxRecords`.
+ * Decodes up to `maxRecords` records of a batch, starting at `fromOffset`.
  *
- * @throws BellwetherError CORRUPT_RECORD_BATCH, UNSUPPORTED_RECORD_BATCH for a codec that this Node has not; its metadata
- * says where the batch is.
+ * @throws BellwetherError CORRUPT_RECORD_BATCH, or UNSUPPORTED_RECORD_BATCH if the codec is unknown. The error
+ * metadata contains the batch's partition and offsets.
  */
 export function recordsOf(
   { topic, partition }: PartitionRef,
@@ -90,7 +95,7 @@ function decoded(batch: PlacedBatch, fromOffset: number, maxRecords: number): Re
   }
 }
 
-/** The same error with the place of the batch, so that a reader can go on behind it. */
+/** Adds the batch's partition and offsets to a decoding error, so that the caller can skip the batch. */
 function unreadable({ topic, partition, header }: PlacedBatch, error: BellwetherError): BellwetherError {
   const nextOffset = header.baseOffset + header.lastOffsetDelta + 1;
   const place = `${partitionName({ topic, partition })}, offsets ${header.baseOffset} to ${nextOffset - 1}`;
@@ -106,11 +111,11 @@ function unreadable({ topic, partition, header }: PlacedBatch, error: Bellwether
   });
 }
 
-/** The same batch without compression; its checksum is made anew. */
+/** Returns the batch in uncompressed form, with a recomputed checksum. */
 export function plain(bytes: Uint8Array, header: BatchHeader): Uint8Array {
   if (header.compression === 0) return bytes;
   const body = decompressed(bytes.subarray(BATCH_HEADER_BYTES), header.compression);
-  // A Buffer, as records without compression are parts of one.
+  // Allocate a Buffer so that keys and values have the same type as those of uncompressed batches.
   const batch = Buffer.alloc(BATCH_HEADER_BYTES + body.length);
   batch.set(body, BATCH_HEADER_BYTES);
   const { recordCount, baseTimestampMs, maxTimestampMs, attributes } = header;

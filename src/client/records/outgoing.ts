@@ -1,4 +1,4 @@
-/** What a caller hands to a producer, checked and as the batch takes it. */
+/** Validates the records that are passed to a producer and converts them for the batch builder. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { recordBodySize } from '../../records/batch-encode.js';
 import { BATCH_HEADER_BYTES } from '../../records/batch-header.js';
@@ -9,10 +9,13 @@ import { checkNames, isObject, shown } from '../base/checked-option.js';
 import type { ProducerRecord } from '../types/types-records.js';
 import { BATCH_BYTES_MAX } from '../../base/limits.js';
 
-/** Memory of a record, in bytes, up to which its batch need not be computed: headers aside it fits for certain. */
+/**
+ * Estimated record size in bytes up to which the exact batch size is not computed. Apart from header overhead, such
+ * a record always fits in a batch.
+ */
 const SURE_BYTES_MAX = BATCH_BYTES_MAX - 128;
 
-/** What a record takes beside its payloads, in bytes: lengths, deltas, and the objects that stand for it. */
+/** Estimated overhead per record in bytes, for length prefixes, deltas and JavaScript objects. */
 const RECORD_OVERHEAD_BYTES = 32;
 
 const FIELDS = { key: true, value: true, headers: true, timestampMs: true, partition: true } as const;
@@ -20,27 +23,30 @@ const FIELDS = { key: true, value: true, headers: true, timestampMs: true, parti
 const NO_HEADERS: LogRecord['headers'] = [];
 
 /**
- * Text becomes UTF-8 and null undefined. `nowMs` is for records without a timestamp. JavaScript would make zero bytes of
- * anything else that is copied as bytes, so nothing else gets through.
+ * Validates a record and converts it to a `LogRecord`. Strings are encoded as UTF-8, null becomes undefined, and
+ * `nowMs` is the default timestamp. Other payload types are rejected, because copying them as bytes would silently
+ * produce zeros.
  *
- * @throws BellwetherError INVALID_REQUEST that names the field
+ * @throws BellwetherError INVALID_REQUEST with the name of the invalid field.
  */
 export function toLogRecord(record: ProducerRecord, nowMs?: number): LogRecord {
-  if (!isObject(record)) throw invalid('record', 'must be { key, value, headers, timestampMs }', record);
-  // A value whose name is misspelt would be a tombstone.
+  if (!isObject(record))
+    throw invalid('record', 'must be an object of the form { key, value, headers, timestampMs }', record);
+  // Check the field names, because a misspelled `value` would otherwise produce a tombstone.
   if (record.value === undefined) checkNames('a record', record, FIELDS);
   const { timestampMs = nowMs ?? Date.now() } = record;
   if (!Number.isSafeInteger(timestampMs) || timestampMs < 0) {
-    throw invalid('timestampMs', 'must be a whole number from 0', timestampMs);
+    throw invalid('timestampMs', 'must be a non-negative integer', timestampMs);
   }
   const key = bytesOf('key', record.key);
   return { key, value: bytesOf('value', record.value), headers: headersOf(record.headers), timestampMs };
 }
 
 /**
- * Takes records that are sent together, all before the first of them is sent.
+ * Validates and converts all records of a `sendAll` call before any of them is sent.
  *
- * @throws BellwetherError as `toLogRecord` and `memoryOf`; `metadata.record` is the number of the record, from 0
+ * @throws BellwetherError INVALID_REQUEST or RECORD_BATCH_TOO_LARGE. `metadata.record` is the index of the invalid
+ * record.
  */
 export function toLogRecords(records: readonly ProducerRecord[]): LogRecord[] {
   return records.map((record, index) => {
@@ -51,17 +57,19 @@ export function toLogRecords(records: readonly ProducerRecord[]): LogRecord[] {
     } catch (error) {
       if (!(error instanceof BellwetherError)) throw error;
       const metadata = { ...error.metadata, record: String(index) };
-      throw new BellwetherError(error.reason, `records[${index}]: ${error.message}; none was sent`, {
+      throw new BellwetherError(error.reason, `records[${index}]: ${error.message}; no records were sent`, {
         metadata,
       });
     }
   });
 }
 
-/** A record that is about to be sent, or why it cannot be. */
+/** A converted record, or the error that prevents it from being sent. */
 export type Outgoing = LogRecord | BellwetherError;
 
-/** As `toLogRecords`, but a record that no topic takes does not hold up the others. */
+/**
+ * Converts each record, and returns an error in place of an invalid record so that the others can still be sent.
+ */
 export function toOutgoing(records: readonly ProducerRecord[]): Outgoing[] {
   return records.map((record) => {
     try {
@@ -72,7 +80,10 @@ export function toOutgoing(records: readonly ProducerRecord[]): Outgoing[] {
   });
 }
 
-/** Gives the records from `index` on bytes of their own: the caller may write into its buffers while they wait. */
+/**
+ * Deep-copies the records from `index` onward, because the caller can modify its buffers while they wait for buffer
+ * space.
+ */
 export function copyFrom(records: Outgoing[], index: number): void {
   for (let each = index; each < records.length; each += 1) {
     const record = records[each];
@@ -80,14 +91,14 @@ export function copyFrom(records: Outgoing[], index: number): void {
   }
 }
 
-/** The same record with bytes of its own. */
+/** Returns a deep copy of a record. */
 export function ownCopy({ key, value, headers, timestampMs }: LogRecord): LogRecord {
   const own = (bytes: Uint8Array | undefined) => (bytes === undefined ? undefined : Buffer.from(bytes));
   const ownHeaders = headers.map((header) => ({ key: header.key, value: own(header.value) }));
   return { key: own(key), value: own(value), headers: ownHeaders, timestampMs };
 }
 
-/** Memory that a record takes until it is acknowledged, in bytes; about. */
+/** Estimates the number of bytes that a record occupies in the producer buffer. */
 export function memoryOf(record: LogRecord): number {
   const { key, value, headers } = record;
   let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
@@ -96,12 +107,12 @@ export function memoryOf(record: LogRecord): number {
   return bytes;
 }
 
-/** @throws BellwetherError RECORD_BATCH_TOO_LARGE */
+/** @throws BellwetherError RECORD_BATCH_TOO_LARGE if the record does not fit in a batch by itself. */
 function checkFitsBatch(record: LogRecord): void {
   const bodyBytes = recordBodySize(record, 0, 0);
   const sizeBytes = BATCH_HEADER_BYTES + varintSize(bodyBytes) + bodyBytes;
   if (sizeBytes <= BATCH_BYTES_MAX) return;
-  const message = `the record alone makes a batch of ${sizeBytes} bytes, at most ${BATCH_BYTES_MAX}`;
+  const message = `the record requires a batch of ${sizeBytes} bytes, which exceeds the limit of ${BATCH_BYTES_MAX}`;
   const metadata = { size_bytes: String(sizeBytes), limit_bytes: String(BATCH_BYTES_MAX) };
   throw new BellwetherError('RECORD_BATCH_TOO_LARGE', message, { metadata });
 }
@@ -111,11 +122,17 @@ function headersOf(headers: ProducerRecord['headers']): LogRecord['headers'] {
   const list: unknown = headers;
   if (Array.isArray(list)) return list.map(headerOf);
   if (!isObject(list) || !isPlain(list))
-    throw invalid('headers', 'must be { key: value }, or an array of { key, value }', list);
+    throw invalid(
+      'headers',
+      'must be an object of the form { key: value } or an array of { key, value }',
+      list,
+    );
   return Object.entries(list).map(([key, value]) => ({ key, value: bytesOf(`headers.${key}`, value) }));
 }
 
-/** False for a Map, say, whose entries are no properties. */
+/**
+ * Returns whether `object` is a plain object. This excludes a Map, for example, whose entries are not properties.
+ */
 function isPlain(object: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(object);
   return prototype === null || prototype === Object.prototype;
@@ -123,9 +140,9 @@ function isPlain(object: object): boolean {
 
 function headerOf(header: unknown, index: number): LogRecordHeader {
   const field = `headers[${index}]`;
-  if (!isObject(header)) throw invalid(field, 'must be { key, value }', header);
+  if (!isObject(header)) throw invalid(field, 'must be an object of the form { key, value }', header);
   const { key, value } = header;
-  if (typeof key !== 'string') throw invalid(`${field}.key`, 'must be text', key);
+  if (typeof key !== 'string') throw invalid(`${field}.key`, 'must be a string', key);
   return { key, value: bytesOf(`${field}.value`, value) };
 }
 
@@ -133,16 +150,16 @@ function bytesOf(field: string, payload: unknown): Uint8Array | undefined {
   if (payload === undefined || payload instanceof Uint8Array) return payload;
   if (typeof payload === 'string') return Buffer.from(payload);
   if (payload === null) return undefined;
-  throw invalid(field, 'must be bytes (Uint8Array), text, null or undefined', payload);
+  throw invalid(field, 'must be a Uint8Array, a string, null or undefined', payload);
 }
 
-/** @throws BellwetherError INVALID_REQUEST unless `partition` is an int32 from 0. */
+/** @throws BellwetherError INVALID_REQUEST if `partition` is not a non-negative int32. */
 export function checkedPartition(partition: number): number {
   if ((partition | 0) === partition && partition >= 0) return partition;
-  throw invalid('partition', 'must be a whole number from 0', partition);
+  throw invalid('partition', 'must be a non-negative integer', partition);
 }
 
 function invalid(field: string, why: string, got: unknown): BellwetherError {
-  const message = `a record cannot be sent: ${field} ${why}, got ${shown(got)}`;
+  const message = `invalid record: ${field} ${why}, got ${shown(got)}`;
   return new BellwetherError('INVALID_REQUEST', message, { metadata: { field } });
 }

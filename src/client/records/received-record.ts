@@ -1,9 +1,9 @@
-/** Records as the SDK hands them out: their fields, and their value in the forms that programs want. */
+/** Record objects that the SDK returns to callers, with methods that decode the value and headers. */
 import type { PartitionRecord } from '../types/types-consumer.js';
 import type { PartitionRef } from '../types/types-base.js';
 import type { ConsumedRecord, ReadableRecord, RecordHeader } from '../types/types-records.js';
 
-/** Its methods are the prototype's: a record costs no more than its fields. */
+/** A consumed record. It is a class so that its methods live on the prototype and add no memory per record. */
 class ReceivedRecord implements ReadableRecord {
   readonly offset: number;
   readonly key: Uint8Array | undefined;
@@ -48,7 +48,7 @@ export function readable(record: ConsumedRecord): ReadableRecord {
   return new ReceivedRecord(record);
 }
 
-/** A record with its partition. */
+/** Creates a record that also carries its topic and partition. */
 export function withPartition(ref: PartitionRef, record: ConsumedRecord): ReadableRecord & PartitionRecord {
   return new ReceivedPartitionRecord(ref, record);
 }

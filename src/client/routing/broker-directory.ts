@@ -1,30 +1,30 @@
 /**
- * Which brokers one client knows, and which of them it asks for what any broker can answer. One is
- * kept as long as it answers; a failure moves on to the next, and those that failed of late come last.
+ * Tracks the brokers that a client knows, and selects one for requests that any broker can serve. The client keeps
+ * using one broker until it fails and then moves to the next. Recently failed brokers are tried last.
  */
 import { invariant } from '../../base/invariant.js';
 import type { BrokerInfo } from '../types/types-cluster.js';
 
-/** Addresses known at most: those given to connect() and those learned. */
+/** Maximum number of known addresses, including both bootstrap and discovered brokers. */
 export const ADDRESSES_MAX = 256;
 
-/** For how long a broker that failed is asked after all others, in milliseconds. */
+/** Time for which a failed broker is tried after all others, in milliseconds. */
 export const FAILED_LAST_MS = 2000;
 
-/** The addresses: those given first, then those learned from the cluster. */
+/** List of broker addresses: the bootstrap addresses first, then those discovered from cluster metadata. */
 export class BrokerDirectory {
   readonly #given: readonly string[];
   #learned: readonly Pick<BrokerInfo, 'id' | 'address'>[] = [];
   #addresses: readonly string[];
   #current = 0;
-  /** Until when each broker that failed comes last. */
+  /** Time until which each recently failed broker is deprioritized, by address. */
   readonly #lastUntilMs = new Map<string, number>();
   readonly #nowMs: () => number;
 
-  /** `given` must not be empty. `nowMs` is a monotonic clock. */
+  /** Creates a directory from a non-empty list of bootstrap addresses. `nowMs` must be a monotonic clock. */
   constructor(given: readonly string[], nowMs: () => number = () => performance.now()) {
     this.#nowMs = nowMs;
-    invariant(given.length > 0, 'a client needs a broker to begin with');
+    invariant(given.length > 0, 'a client has at least one bootstrap broker');
     this.#given = [...new Set(given)].slice(0, ADDRESSES_MAX);
     this.#addresses = this.#given;
   }
@@ -33,19 +33,19 @@ export class BrokerDirectory {
     return this.#addresses.length;
   }
 
-  /** Addresses that the cluster has named. */
+  /** Broker addresses discovered from cluster metadata. */
   get learned(): string[] {
     return this.#learned.map(({ address }) => address);
   }
 
-  /** The broker to ask now; `avoid` only when there is no other. */
+  /** Returns the address to use for the next request. Returns `avoid` only if no other broker is known. */
   pick(avoid?: string): string {
     const inTurn = this.#addresses.map((_, i) => this.#at(this.#current + i));
     const others = inTurn.filter((address) => address !== avoid);
     return others.find((address) => !this.#failedOfLate(address)) ?? others[0] ?? this.#at(this.#current);
   }
 
-  /** Another broker than `avoid`, each in its `turn`; undefined if there is none. */
+  /** Returns a broker other than `avoid`, chosen round-robin by `rotation`. Returns undefined if there is none. */
   other(avoid: string, turn: number): string | undefined {
     const others = this.#addresses.filter((address) => address !== avoid);
     const well = others.filter((address) => !this.#failedOfLate(address));
@@ -53,20 +53,20 @@ export class BrokerDirectory {
     return candidates[turn % candidates.length];
   }
 
-  /** Moves on when `address` is the one asked now; for a while it comes after all others. */
+  /** Deprioritizes a failed broker temporarily, and moves to the next broker if it was the current one. */
   failed(address: string): void {
     if (!this.#addresses.includes(address)) return;
     this.#lastUntilMs.set(address, this.#nowMs() + FAILED_LAST_MS);
     if (this.#at(this.#current) === address) this.#current = (this.#current + 1) % this.size;
   }
 
-  /** Somebody has named one broker and its address: it may be new there. */
+  /** Adds a broker or updates its address, for example from a leader hint. */
   heard(id: string, address: string): void {
     if (id === '' || address === '' || this.addressOf(id) === address) return;
     this.learn([{ id, address }, ...this.#learned.filter((broker) => broker.id !== id)]);
   }
 
-  /** Replaces what was learned before. The addresses given to connect() stay. */
+  /** Replaces the discovered brokers. The bootstrap addresses are always retained. */
   learn(brokers: readonly Pick<BrokerInfo, 'id' | 'address'>[]): void {
     const current = this.#at(this.#current);
     this.#learned = brokers.filter(({ address }) => address !== '');
@@ -78,7 +78,7 @@ export class BrokerDirectory {
     }
   }
 
-  /** Undefined for a broker that was never learned of. */
+  /** Returns the address of a broker, or undefined if it has not been discovered. */
   addressOf(id: string): string | undefined {
     return this.#learned.find((broker) => broker.id === id)?.address;
   }
@@ -89,7 +89,7 @@ export class BrokerDirectory {
 
   #at(position: number): string {
     const address = this.#addresses[position % this.size];
-    invariant(address !== undefined, 'position within the directory', { position, size: this.size });
+    invariant(address !== undefined, 'the position is within the broker list', { position, size: this.size });
     return address;
   }
 }

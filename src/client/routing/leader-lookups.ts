@@ -1,24 +1,24 @@
 /**
- * Learns who leads. A few partitions are asked for one by one: the broker waits for the outcome of an election
- * then, and answers at once when it is known. When many are wanted together, as a broker that led them is gone, all
- * leaders of the topic are fetched in one answer, and again while some are missing: a thousand questions would keep
- * busy the brokers that have a thousand elections to hold.
+ * Looks up partition leaders. A small number of lookups are sent individually, and the broker responds as soon as
+ * any election in progress finishes. When many leaders are needed at the same time, typically after a broker
+ * failure, the client polls the metadata of the whole topic instead. This avoids flooding brokers with lookups
+ * while they are busy with elections.
  */
 
 import type { MetadataResponse } from '../../../gen/bellwether/v1/metadata_service.js';
 import type { MetadataCache } from './metadata-cache.js';
 import type { PartitionRef } from '../types/types.js';
 
-/** Questions for one partition each that are under way at one broker. */
+/** Maximum number of in-flight single-partition lookups per broker. */
 const SINGLES_MAX = 4;
 
-/** Pause in milliseconds before the leaders of a topic are fetched again. */
+/** Interval between metadata polls for a topic, in milliseconds. */
 const PAUSE_MS = 20;
 
-/** Bound of one fetch in milliseconds: a broker answers from its memory, or not at all. */
+/** Timeout for one metadata request in milliseconds. It is short because brokers serve metadata from memory. */
 const FETCH_MS_MAX = 1_000;
 
-/** A leader as a broker named it; the address is empty when the broker does not know it. */
+/** Result of a leader lookup. The address is empty if the responding broker does not know it. */
 export interface NamedLeader {
   readonly leaderAddress: string;
   readonly term: number;
@@ -26,32 +26,35 @@ export interface NamedLeader {
 
 export interface LookUpContext {
   readonly cache: MetadataCache;
-  /** Asks one broker, once, for one partition. */
+  /** Looks up the leader of one partition on one broker, without retries. */
   one(ref: PartitionRef, address: string, timeoutMs: number): Promise<NamedLeader>;
-  /** Asks one broker, once, for all partitions of a topic. */
+  /** Fetches the metadata of a topic from one broker, without retries. */
   all(topic: string, address: string, timeoutMs: number): Promise<MetadataResponse>;
   sleep(pauseMs: number): Promise<void>;
 }
 
 export class LeaderLookUps {
   readonly #context: LookUpContext;
-  /** Questions under way, by broker. */
+  /** Number of in-flight single-partition lookups, by broker address. */
   readonly #singles = new Map<string, number>();
-  /** Fetches under way, by broker and topic. */
+  /** In-flight metadata requests, by broker address and topic. */
   readonly #fetches = new Map<string, Promise<void>>();
 
   constructor(context: LookUpContext) {
     this.#context = context;
   }
 
-  /** Asks the broker at `address` who leads, together with others who ask it. @throws as the calls do */
+  /**
+   * Looks up a partition's leader on the broker at `address`, and coalesces concurrent lookups under load. Errors
+   * from the underlying requests propagate to the caller.
+   */
   async lookUp(ref: PartitionRef, address: string, timeoutMs: number): Promise<NamedLeader> {
     const { cache } = this.#context;
     const deadlineMs = performance.now() + timeoutMs;
     let leftMs = timeoutMs;
     while ((this.#singles.get(address) ?? 0) >= SINGLES_MAX && leftMs > PAUSE_MS) {
       const fetched = this.#fetch(ref.topic, address);
-      // Whoever shares a fetch has a deadline of its own.
+      // Each caller that shares the metadata request keeps its own deadline.
       await (leftMs < FETCH_MS_MAX ? Promise.race([fetched, this.#context.sleep(leftMs)]) : fetched);
       const known = cache.leader(ref);
       if (known !== undefined) return { leaderAddress: known.address, term: known.term };
@@ -72,7 +75,9 @@ export class LeaderLookUps {
     }
   }
 
-  /** Calls that ask for the same while it is under way share it. */
+  /**
+   * Fetches a topic's metadata into the cache. Concurrent calls for the same broker and topic share one request.
+   */
   #fetch(topic: string, address: string): Promise<void> {
     const key = `${address}/${topic}`;
     const underWay = this.#fetches.get(key);

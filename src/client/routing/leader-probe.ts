@@ -1,6 +1,6 @@
 /**
- * Asks other brokers who leads a partition whose leader does not answer, or hears from no quorum; and decides
- * which attempts at the old leader are in vain.
+ * Probes other brokers for a new leader when a partition's leader is unresponsive or has lost its quorum, and
+ * aborts attempts that are still waiting for the old leader.
  */
 import type { LeaderHint } from '../../errors/bellwether-error.js';
 import type { Attempt } from '../network/attempt.js';
@@ -12,28 +12,30 @@ import { LAST_WORD_MS, PROBE_TIMEOUT_MS } from './probe-policy.js';
 import type { BrokerInfo } from '../types/types-cluster.js';
 import type { PartitionRef } from '../types/types.js';
 
-/** What a probe needs of its client. */
+/** Client state and requests that a leader probe uses. */
 export interface ProbeContext {
   readonly directory: BrokerDirectory;
   readonly cache: MetadataCache;
-  /** Asks one broker, once, who leads. */
+  /** Looks up a partition's leader on one broker, without retries. */
   askLeader(ref: PartitionRef, address: string, timeoutMs: number): Promise<PartitionLeader>;
-  /** Asks one broker, once, which brokers there are, and which of them it hears from. */
+  /** Fetches the broker list, with liveness, from one broker, without retries. */
   askBrokers(address: string, timeoutMs: number): Promise<readonly BrokerInfo[]>;
 }
 
-/** Who leads, and which broker says so. */
+/** The leader that a probe found, and the address of the broker that reported it. */
 interface News {
   readonly leader: LeaderHint;
   readonly by: string;
 }
 
-/** The probes of one client; at most one for each partition is under way. */
+/** Runs a client's leader probes, with at most one in flight per partition. */
 export class LeaderProbe {
   readonly #context: ProbeContext;
   readonly #asking = new Map<string, Promise<News | undefined>>();
   readonly #askingBrokers = new Map<string, Promise<readonly BrokerInfo[]>>();
-  /** Turns to another broker with each probe: the one asked last may be cut off too. */
+  /**
+   * Round-robin counter. Each probe goes to a different broker, because the previous one may also be unreachable.
+   */
   #turn = 0;
 
   constructor(context: ProbeContext) {
@@ -41,8 +43,8 @@ export class LeaderProbe {
   }
 
   /**
-   * Asks one other broker than `avoid` who leads, and remembers a leader of a newer term. Resolves with what it
-   * said; undefined when it could not tell, or there is no other. Never rejects.
+   * Looks up the leader on a broker other than `avoid`, and caches it if its term is newer. Resolves with undefined
+   * if the lookup fails or there is no other broker. Never rejects.
    */
   ask(ref: PartitionRef, avoid: string, timeoutMs = PROBE_TIMEOUT_MS): Promise<News | undefined> {
     const name = partitionName(ref);
@@ -56,8 +58,8 @@ export class LeaderProbe {
   }
 
   /**
-   * Asks about attempts at one partition, and gives up those in vain. `overdue` tells which they are, also once
-   * the answer has come. Never rejects.
+   * Probes the leader of a partition and aborts the overdue attempts that it supersedes. `overdue` is evaluated
+   * again after the probe returns. Never rejects.
    */
   async about(ref: PartitionRef, overdue: () => readonly Attempt[]): Promise<void> {
     const avoid = newestOf(overdue())?.asked.address;
@@ -84,11 +86,14 @@ export class LeaderProbe {
       cache.adopt(ref, hint);
       return { leader: hint, by };
     } catch {
-      return undefined; // The next probe goes to the next broker.
+      return undefined; // The next probe tries another broker.
     }
   }
 
-  /** One question at a time to one broker, whatever the number of partitions that have lost their leader. */
+  /**
+   * Fetches the broker list from `address`. Concurrent probes share one request, however many partitions lost their
+   * leader.
+   */
   #brokersBy(address: string): Promise<readonly BrokerInfo[]> {
     const underWay = this.#askingBrokers.get(address);
     if (underWay !== undefined) return underWay;
@@ -100,7 +105,10 @@ export class LeaderProbe {
     return asked;
   }
 
-  /** What cost one partition a wait shall not cost the others that are led there. */
+  /**
+   * Aborts an attempt and evicts its broker from the leader cache, so that other partitions do not wait for that
+   * broker too.
+   */
   #giveUp(attempt: Attempt, { leader }: News): void {
     const { directory, cache } = this.#context;
     const { address, term } = attempt.asked;
@@ -110,15 +118,15 @@ export class LeaderProbe {
   }
 }
 
-/** The attempt at the newest leader: older ones are outdated by it already. */
+/** Returns the attempt with the highest leader term, which already supersedes the others. */
 function newestOf(attempts: readonly Attempt[]): Attempt | undefined {
   const terms = attempts.map(({ asked }) => asked.term ?? 0);
   return attempts[terms.indexOf(Math.max(...terms))];
 }
 
 /**
- * True when nothing is to be hoped for from the broker asked. A write that it may have taken ends with an unknown
- * outcome then; so while the others hear from it, it may have its say.
+ * Returns whether to abort a write to a superseded leader. Aborting makes the outcome unknown, so the old leader
+ * gets a grace period to respond as long as other brokers consider it alive.
  */
 function isInVain(write: Attempt, brokers: readonly BrokerInfo[]): boolean {
   const nowMs = performance.now();

@@ -1,9 +1,9 @@
 /**
- * Watches the attempts that wait for leaders. While one has no answer for longer than a broker that is well
- * takes, others are asked who leads: a leader that hangs, or is cut off from its followers, never says so itself.
+ * Monitors in-flight attempts to partition leaders. If a response is overdue, the client probes other brokers for a
+ * new leader, because a hung or partitioned leader cannot report its own failure.
  *
- * An attempt that is answered in time costs an entry in a set: all attempts of a client share one timer, which
- * runs at most once a pace while there are any.
+ * An attempt that completes in time costs only one set entry. All attempts of a client share one timer, which fires
+ * at most once per probe delay while attempts are in flight.
  */
 import { Attempt } from '../network/attempt.js';
 import type { Asked } from '../network/attempt.js';
@@ -12,25 +12,27 @@ import { OWN_LAG_MAX_MS, probePaceMs, probePauseMs } from './probe-policy.js';
 import type { Effect } from '../network/retry-policy.js';
 import type { PartitionRef } from '../types/types.js';
 
-/** Asks another broker about the attempts at a partition, and gives up those in vain. Never rejects. */
+/**
+ * Probes another broker for a partition's leader and aborts the attempts that the result supersedes. Never rejects.
+ */
 export type Probe = (ref: PartitionRef, overdue: () => readonly Attempt[]) => Promise<void>;
 
-/** A partition of which an attempt is overdue. */
+/** Probe schedule of a partition that has an overdue attempt. */
 interface Doubt {
   readonly sinceMs: number;
-  /** When to ask next; undefined while one is being asked. */
+  /** Time of the next probe. Undefined while a probe is in flight. */
   dueMs: number | undefined;
 }
 
-/** All attempts of one client that wait for leaders. */
+/** Monitors all of a client's in-flight attempts to partition leaders. */
 export class LeaderWatch {
   readonly #probe: Probe;
   readonly #waiting = new Set<Attempt>();
-  /** By topic and partition. */
+  /** Probe schedules by partition name. */
   readonly #doubts = new Map<string, Doubt>();
   #timer: NodeJS.Timeout | undefined;
   #timerDueMs = Number.POSITIVE_INFINITY;
-  /** The look before this one was put off, as this process itself was late. */
+  /** Whether the previous check was deferred because of event loop lag. */
   #putOff = false;
   #closed = false;
 
@@ -38,7 +40,9 @@ export class LeaderWatch {
     this.#probe = probe;
   }
 
-  /** An attempt begins, in which a leader that is well may be silent for `silentMs`. Ends with `end`. */
+  /**
+   * Registers an attempt to which a healthy leader can take `silentMs` to respond. Call `end` when it completes.
+   */
   begin(asked: Asked, effect: Effect, silentMs: number): Attempt {
     const attempt = new Attempt(asked, effect, probePaceMs(silentMs), performance.now());
     this.#waiting.add(attempt);
@@ -50,14 +54,14 @@ export class LeaderWatch {
     this.#waiting.delete(attempt);
   }
 
-  /** Ends the watch; attempts under way end by themselves. */
+  /** Stops monitoring. In-flight attempts are not cancelled. */
   close(): void {
     this.#closed = true;
     clearTimeout(this.#timer);
     this.#timer = undefined;
   }
 
-  /** True while no timer runs, for tests. */
+  /** Whether no timer is scheduled. Used by tests. */
   get isResting(): boolean {
     return this.#timer === undefined;
   }
@@ -66,11 +70,11 @@ export class LeaderWatch {
     if (this.#closed || dueMs >= this.#timerDueMs) return;
     clearTimeout(this.#timer);
     this.#timerDueMs = dueMs;
-    // An attempt under way keeps the process alive by its connection; the watch alone should not.
+    // Unref the timer so that it does not keep the process alive. An in-flight attempt's connection already does.
     this.#timer = setTimeout(() => this.#look(), Math.max(1, Math.ceil(dueMs - nowMs))).unref();
   }
 
-  /** Doubts whoever is overdue, and comes back when the next is. */
+  /** Starts probes for overdue attempts and schedules the next check. */
   #look(): void {
     const nowMs = performance.now();
     const lateMs = nowMs - this.#timerDueMs;
@@ -78,7 +82,7 @@ export class LeaderWatch {
     this.#timerDueMs = Number.POSITIVE_INFINITY;
     this.#putOff = !this.#putOff && lateMs > OWN_LAG_MAX_MS;
     if (this.#putOff) {
-      // The answers may have come while this process did something else: they are to be read first.
+      // The event loop was blocked, so let it process any responses that have arrived before probing.
       this.#arm(nowMs + OWN_LAG_MAX_MS, nowMs);
       return;
     }
@@ -107,7 +111,7 @@ export class LeaderWatch {
     const nowMs = performance.now();
     const paceMs = Math.min(...this.#overdueOf(name).map((attempt) => attempt.paceMs));
     if (paceMs === Number.POSITIVE_INFINITY) {
-      this.#doubts.delete(name); // All were answered, or given up.
+      this.#doubts.delete(name); // All overdue attempts have completed or been aborted.
       return;
     }
     doubt.dueMs = nowMs + probePauseMs(nowMs - doubt.sinceMs, paceMs);

@@ -1,20 +1,22 @@
-/** Who leads which partition, as far as one client knows. A newer term wins. */
+/** Client-side cache of partition leaders. An entry is replaced only by one with a higher term. */
 import type { LeaderHint } from '../../errors/bellwether-error.js';
 import type { PartitionRef } from '../types/types.js';
 
-/** Partitions remembered at most; beyond it the oldest is forgotten and looked up again when needed. */
+/** Maximum number of cached partitions. At the limit, the oldest entry is evicted and looked up again on demand. */
 export const CACHED_PARTITIONS_MAX = 65_536;
 
-/** A leader worth asking. */
+/** Cached leader of a partition. */
 export interface CachedLeader {
-  /** HOST:PORT for clients. */
+  /** Advertised address of the leader, as HOST:PORT. */
   readonly address: string;
   readonly term: number;
-  /** It said that it hears from no quorum: others may know a newer one. */
+  /**
+   * Whether the leader reported that it cannot reach a quorum, in which case other brokers may know a newer leader.
+   */
   readonly doubted?: boolean;
 }
 
-/** The cache. Keyed by topic and partition. */
+/** Partition leaders by topic and partition. */
 export class MetadataCache {
   readonly #leaders = new Map<string, CachedLeader>();
 
@@ -23,10 +25,10 @@ export class MetadataCache {
   }
 
   /**
-   * Takes a leader over when its term is newer than the one known (KIP-951): an old hint would send
-   * requests in circles.
+   * Caches a leader if its term is higher than the cached one (KIP-951). Accepting a stale hint could cause a
+   * redirect loop.
    *
-   * @returns whether it was taken over.
+   * @returns Whether the cache was updated.
    */
   adopt(ref: PartitionRef, hint: Pick<LeaderHint, 'address' | 'term'>): boolean {
     const known = this.leader(ref);
@@ -36,7 +38,10 @@ export class MetadataCache {
     return true;
   }
 
-  /** Marks the leader at `address`, if it is the one known: others are to be asked before it. */
+  /**
+   * Sets or clears the suspect flag if the cached leader is at `address`. A suspect leader is verified before its
+   * next use.
+   */
   doubt(ref: PartitionRef, address: string, doubted = true): void {
     const known = this.leader(ref);
     if (known?.address !== address) return;
@@ -47,7 +52,7 @@ export class MetadataCache {
     this.#leaders.delete(partitionName(ref));
   }
 
-  /** Forgets every leader at `address`: what cost one partition a timeout shall not cost the others. */
+  /** Evicts all leaders at `address`, so that other partitions do not also time out on a failed broker. */
   forgetBroker(address: string): void {
     for (const [partition, leader] of this.#leaders) {
       if (leader.address === address) this.#leaders.delete(partition);
@@ -60,12 +65,12 @@ export class MetadataCache {
   }
 }
 
-/** Topic names hold no slash, so this is unique. */
+/** Returns "topic/partition", which is a unique key because topic names cannot contain a slash. */
 export function partitionName({ topic, partition }: PartitionRef): string {
   return `${topic}/${partition}`;
 }
 
-/** True for topics that are the brokers' own matter: their names begin so, as in Kafka. */
+/** Returns whether a topic is internal. As in Kafka, the names of internal topics start with two underscores. */
 export function isInternal(topic: string): boolean {
   return topic.startsWith('__');
 }

@@ -1,38 +1,55 @@
-/** When a leader that does not answer is doubted, and how often others are asked. Decisions only, no clock. */
+/** Timing policy for probing other brokers when a leader is unresponsive. All functions are pure. */
 
 /**
- * How long an attempt may stay without an answer, in milliseconds, until others are asked who leads. A broker
- * that is well answers in a few; brokers notice each other's silence after 150 ms and more.
+ * Time without a response after which other brokers are probed for a new leader, in milliseconds. A healthy broker
+ * responds within a few milliseconds, and brokers need at least 150 ms to detect an unresponsive peer.
  */
 export const PROBE_AFTER_MS = 100;
 
-/** When the timer is later than this in milliseconds, this process was held up, and nobody else is doubted for it. */
+/**
+ * Timer delay in milliseconds above which a missing response is attributed to local event loop lag instead of the
+ * broker.
+ */
 export const OWN_LAG_MAX_MS = 20;
 
-/** For a long poll: how much of the wait that it may take by right goes unasked, in milliseconds, at most. */
+/** Maximum time by which a long poll delays the first probe, in milliseconds. */
 export const LONG_POLL_UNASKED_MAX_MS = 1000;
 
-/** Longest pause between two probes about one partition, in milliseconds, unless its pace is longer. */
+/**
+ * Maximum interval between probes for one partition, in milliseconds, unless the attempt's initial probe delay is
+ * longer.
+ */
 export const PROBE_PAUSE_MAX_MS = 250;
 
-/** Pause between two probes as a part of the silence so far: the next leader is found at most this much later. */
+/**
+ * Probe interval as a fraction of the time waited so far. It bounds the relative delay in finding the new leader.
+ */
 const PROBE_PAUSE_SHARE = 1 / 8;
 
-/** Bound of one probe in milliseconds. A broker that knows of an election waits for its outcome. */
+/**
+ * Timeout for one probe in milliseconds. A broker that knows of an election in progress waits for the result before
+ * responding.
+ */
 export const PROBE_TIMEOUT_MS = 250;
 
 /**
- * How long a write waits for the last word of the old leader, in milliseconds, where the brokers say that it is
- * alive: one that has handed over is about to tell what became of the write.
+ * Time for which a write keeps waiting for a superseded leader that is still alive, in milliseconds. A leader that
+ * has just transferred leadership is about to report the write's outcome.
  */
 export const LAST_WORD_MS = 250;
 
-/** After how many milliseconds an attempt is overdue in which the leader may be silent for `silentMs` by right. */
+/**
+ * Returns the delay before the first probe, in milliseconds, for an attempt to which a healthy leader can take
+ * `silentMs` to respond.
+ */
 export function probePaceMs(silentMs: number): number {
   return PROBE_AFTER_MS + Math.min(silentMs, LONG_POLL_UNASKED_MAX_MS);
 }
 
-/** Milliseconds until the next probe, after a silence of `silentMs` of which the first `paceMs` were patience. */
+/**
+ * Returns the delay before the next probe, in milliseconds. `silentMs` is the time waited so far, and
+ * `initialDelayMs` is the delay before the first probe.
+ */
 export function probePauseMs(silentMs: number, paceMs: number): number {
   return Math.min(Math.max(silentMs * PROBE_PAUSE_SHARE, paceMs / 2), Math.max(paceMs, PROBE_PAUSE_MAX_MS));
 }

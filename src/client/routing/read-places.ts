@@ -1,18 +1,23 @@
 /**
- * Where the fetches of one client have come to, and in which topic. A topic that was deleted and created again has its name and
- * other records: a program that goes on at such an offset, or commits it, means the topic before.
+ * Records the next offset and topic ID of each partition that a client has fetched from. A later fetch or commit at
+ * that offset includes the topic ID, so that the broker rejects it if the topic has been deleted and recreated.
  */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { partitionName } from './metadata-cache.js';
 import type { PartitionRef } from '../types/types-base.js';
 
-/** Partitions remembered at most; beyond it the one fetched longest ago is forgotten, and its next offset not checked. */
+/**
+ * Maximum number of tracked partitions. At the limit, the least recently fetched one is evicted and its topic ID is
+ * not checked.
+ */
 const PLACES_MAX = 10_000;
 
 export class ReadPlaces {
   readonly #places = new Map<string, { readonly nextOffset: number; readonly topicId: string }>();
 
-  /** The topic of which `offset` is the next one to read; empty for any other offset. */
+  /**
+   * Returns the topic ID of the last fetch if `offset` is that fetch's next offset, and an empty string otherwise.
+   */
   topicIdAt(ref: PartitionRef, offset: number): string {
     const place = this.#places.get(partitionName(ref));
     return place?.nextOffset === offset ? place.topicId : '';
@@ -28,7 +33,7 @@ export class ReadPlaces {
     if (oldest !== undefined) this.#places.delete(oldest);
   }
 
-  /** A call about `refs` has failed: what is told once is not told again. */
+  /** Clears the positions of `refs` after an UNKNOWN_TOPIC_ID error, so that the error is reported only once. */
   failed(refs: readonly PartitionRef[], error: unknown): void {
     if (!(error instanceof BellwetherError) || error.reason !== 'UNKNOWN_TOPIC_ID') return;
     for (const ref of refs) this.#places.delete(partitionName(ref));

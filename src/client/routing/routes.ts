@@ -1,4 +1,4 @@
-/** Where requests go: to any broker, or to the leader of a partition. */
+/** Routing strategies that send a request either to any broker or to the leader of a partition. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { GRPC_CODE } from '../../errors/error-table.js';
 import { fromServiceError } from '../../wire/status.js';
@@ -11,19 +11,23 @@ import { isBrokerUnusable, isLeaderDoubtful } from '../network/retry-policy.js';
 import type { Route } from '../network/retry.js';
 import type { PartitionRef } from '../types/types.js';
 
-/** What the routes of one client share. */
+/** Client state that all routes share. */
 export interface RouteContext {
   readonly directory: BrokerDirectory;
   readonly cache: MetadataCache;
   readonly probe: LeaderProbe;
   /**
-   * Asks one broker, once, who leads; the broker waits while an election runs. When it is silent others are
-   * asked too, and a leader that they name is in the cache once this has failed.
+   * Looks up a partition's leader on one broker, without retries. The broker waits for any election in progress. If
+   * it is unresponsive, other brokers are probed, and any leader that they report is cached before this call
+   * rejects.
    */
   lookUpLeader(ref: PartitionRef, address: string, timeoutMs: number): Promise<NamedLeader>;
 }
 
-/** Any broker, one after the other as they fail; `avoid` only when there is no other. */
+/**
+ * Creates a route to any broker, which moves to the next broker after a failure. Uses `avoid` only if no other
+ * broker is known.
+ */
 export function anyBroker({ directory, cache }: RouteContext, avoid?: string): Route {
   return {
     get brokerCount() {
@@ -40,8 +44,9 @@ export function anyBroker({ directory, cache }: RouteContext, avoid?: string): R
 }
 
 /**
- * A broker that is cut off from the others, or has not applied the creation yet, denies a topic that exists: it is not
- * believed before half of the others say the same.
+ * Creates a check that requires a majority of the known brokers to confirm an UNKNOWN_TOPIC_OR_PARTITION error. A
+ * broker that is partitioned from the cluster, or has not applied the topic's creation yet, returns this error for
+ * a topic that exists.
  */
 function denials(directory: BrokerDirectory): NonNullable<Route['doubts']> {
   const deniedBy = new Set<string>();
@@ -54,22 +59,24 @@ function denials(directory: BrokerDirectory): NonNullable<Route['doubts']> {
 }
 
 /**
- * What is to be done where no leader is remembered.
- * - `leader`: look it up.
- * - `leader_or_any`: look it up; when no broker can name one, ask one that said so. Any replica serves
- *   reads of committed records then.
- * - `any`: do not look it up; any broker will do.
+ * Routing behavior if no leader is cached.
+ * - `leader`: look up the leader.
+ * - `leader_or_any`: look up the leader. If no broker knows one, use a broker that responded with NO_LEADER,
+ *   because any replica serves committed records while there is no leader.
+ * - `any`: use any broker without a lookup.
  */
 export type Preference = 'leader' | 'leader_or_any' | 'any';
 
-/** The leader of a partition: the one remembered, else the one that some broker names. */
+/** Creates a route to a partition's leader, which uses the cached leader or looks it up. */
 export function leaderOf(context: RouteContext, ref: PartitionRef, preference: Preference = 'leader'): Route {
   const { directory, cache } = context;
   const allowFollower = preference === 'any';
-  /** Look-ups of this call that named no leader, and a broker that answered so. */
+  /**
+   * Number of failed leader lookups in this call. `leaderless` is the last broker that responded with NO_LEADER.
+   */
   let lookUpsInVain = 0;
   let leaderless: string | undefined;
-  /** The broker that failed last: not the one to say who leads. */
+  /** Address of the broker that failed most recently. Leader lookups avoid it. */
   let failedAt: string | undefined;
   let leader: Asked | undefined;
   const doubts = denials(directory);
@@ -105,7 +112,7 @@ export function leaderOf(context: RouteContext, ref: PartitionRef, preference: P
       }
     },
     failed(address, error) {
-      if (address === undefined) return; // The look-up failed and has moved on already.
+      if (address === undefined) return; // The leader lookup failed and has already rotated to another broker.
       failedAt = address;
       if (isBrokerUnusable(error)) cache.forgetBroker(address);
       if (isBrokerUnusable(error) || allowFollower) moveOn(directory, address, error);
@@ -115,28 +122,31 @@ export function leaderOf(context: RouteContext, ref: PartitionRef, preference: P
         return;
       }
       if (isLeaderDoubtful(error)) cache.doubt(ref, address);
-      // No hint, or one that is no newer: only a look-up can tell (AutoMQ PR #3546).
+      // Without a newer leader hint, only a lookup can find the leader (AutoMQ PR #3546).
       if (!isStale(error) || cache.leader(ref)?.address !== address) return;
       cache.forget(ref);
-      directory.failed(address); // Another one is asked first, by later calls too: this one may be cut off.
+      directory.failed(address); // This broker may be partitioned, so later calls also prefer another.
     },
     doubts,
   };
 }
 
-/** True when the broker asked is not the one to ask again about this partition. */
+/** Returns whether the error shows that the cached leader of the partition is stale. */
 function isStale({ row, reason }: BellwetherError): boolean {
   return row.retry === 'refresh_metadata' || reason === 'LEADERSHIP_LOST' || row.code === GRPC_CODE.NOT_FOUND;
 }
 
-/** The leader to ask though it was doubted: another broker has been asked whether there is a newer one. */
+/**
+ * Verifies a suspect leader with another broker. Returns the newer leader if there is one, and otherwise the same
+ * leader.
+ */
 async function confirmed(
   context: RouteContext,
   ref: PartitionRef,
   known: CachedLeader,
   timeoutMs: number,
 ): Promise<CachedLeader> {
-  // At most half of what is left: the request itself needs time for an answer.
+  // Use at most half of the remaining time, to leave enough for the request itself.
   await context.probe.ask(ref, known.address, timeoutMs / 2);
   context.cache.doubt(ref, known.address, false);
   return context.cache.leader(ref) ?? known;
@@ -156,25 +166,28 @@ async function lookUp(
     if (leader !== undefined) return leader;
     throw new BellwetherError(
       'NO_LEADER',
-      `broker at ${asked} knows no address of the leader of ${partitionName(ref)}`,
+      `broker at ${asked} does not know the address of the leader of ${partitionName(ref)}`,
     );
   } catch (error) {
     const failure = fromServiceError(error);
     moveOn(directory, asked, failure);
     const leader = cache.leader(ref);
-    if (leader !== undefined) return leader; // Somebody else knew.
+    if (leader !== undefined) return leader; // A concurrent probe or lookup found the leader.
     throw neverSent(ref, failure);
   }
 }
 
-/** Asks another broker next where that can help: this one may be down, or cut off from the others. */
+/** Rotates to another broker if the error suggests that this one is down or partitioned from the cluster. */
 function moveOn(directory: BrokerDirectory, address: string, { row }: BellwetherError): void {
   if (row.retry === 'refresh_metadata' || row.retry === 'unknown_outcome') directory.failed(address);
 }
 
-/** Whatever became of the look-up, the request that it was for has not been sent. */
+/**
+ * Converts a lookup error to one with outcome NOT_APPLIED, because the request that needed the leader was never
+ * sent.
+ */
 function neverSent(ref: PartitionRef, error: BellwetherError): BellwetherError {
   if (error.outcome === 'NOT_APPLIED') return error;
-  const message = `could not learn who leads ${partitionName(ref)}: ${error.message}`;
+  const message = `could not find the leader of ${partitionName(ref)}: ${error.message}`;
   return new BellwetherError('CONNECTION_FAILED', message, { metadata: error.metadata, cause: error });
 }

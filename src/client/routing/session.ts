@@ -1,4 +1,7 @@
-/** What the parts of one client share: its brokers, its cache, its life, and how a call is made. */
+/**
+ * Shared state of one client: its connections, broker list, leader cache and lifetime. All calls go through the
+ * session.
+ */
 import { AdminServiceService } from '../../../gen/bellwether/v1/admin_service.js';
 import { MetadataServiceService } from '../../../gen/bellwether/v1/metadata_service.js';
 import { PartitionServiceService } from '../../../gen/bellwether/v1/partition_service.js';
@@ -32,57 +35,65 @@ import { openStream } from '../network/server-stream.js';
 import { Standby } from './standby.js';
 import type { CallOptions, PartitionRef, RetryListener } from '../types/types.js';
 
-/** Age in milliseconds beyond which the list of brokers is asked for again, while the client is in use. */
+/** Maximum age of the broker list in milliseconds. An older list is refreshed while the client is in use. */
 const BROKERS_AGE_MAX_MS = 10_000;
 
-/** What has failed for this long is worth a warning, in milliseconds, where nobody listens to `onRetry`. */
+/**
+ * Time for which an operation must fail before a process warning is emitted, in milliseconds. Applies only without
+ * `onRetry`.
+ */
 const WARNING_AFTER_MS = 1000;
 
-/** At most one warning in this time, in milliseconds. */
+/** Minimum interval between process warnings, in milliseconds. */
 const WARNING_PAUSE_MS = 60_000;
 
-/** What a broker may take to answer who leads: it waits out an election, at most 2 s. */
+/** Expected maximum duration of a leader lookup. The broker waits up to 2 s for an election to finish. */
 export const LEADER_LOOK_UP_EXPECTED_MS = 2000;
 
-/** How one call differs from the others. */
+/** Method, request, routing and retry settings of a unary call. */
 export interface CallSpec<Request, Response> {
   readonly method: UnaryMethod<Request, Response>;
-  /** Makes the request for an attempt of at most `timeoutMs`. */
+  /** Builds the request for an attempt with the given timeout. */
   readonly request: (timeoutMs: number) => Request;
   readonly effect: Effect;
   readonly route: Route;
-  /** What a healthy broker may take by right, in milliseconds. Default 0. */
+  /**
+   * Time that a healthy broker can take to respond, in milliseconds, for example during a long poll. Defaults to 0.
+   */
   readonly expectedMs?: number;
-  /** For how much of that a leader may be silent before others are asked who leads. Default: all of it. */
+  /** Extra time to wait for the leader before probing other brokers, in milliseconds. Defaults to `expectedMs`. */
   readonly silentMs?: number;
   readonly options: CallOptions | undefined;
-  /** The options that the method has beside those of every call; any other is refused. */
+  /** Options that the method accepts in addition to `timeoutMs`. Any other option is rejected. */
   readonly optionNames?: Readonly<Record<string, true>>;
 }
 
-/** What the watch of an attempt needs to know. */
+/** Parameters for monitoring an attempt with `LeaderWatch`. */
 interface Waiting {
   readonly asked: Asked;
   readonly effect: Effect;
   readonly silentMs: number;
 }
 
-/** How one stream differs from the others. All of them only read. */
+/** Method, request and routing of a server stream. Server streams are always read-only. */
 export interface StreamSpec<Request, Response> {
   readonly method: UnaryMethod<Request, Response>;
   readonly request: () => Request;
   readonly route: Route;
-  /** Bound of the time until the first message. */
+  /** Call options. The timeout applies only until the first message arrives. */
   readonly options: CallOptions | undefined;
 }
 
 export interface SessionOptions extends Shown {
-  /** Has leaders open compressed batches and send few records at a time: for a client in a process that nothing may hold up. */
+  /**
+   * Whether fetches request decoded records in small responses instead of whole batches. Use it for a client in a
+   * process whose event loop must not be blocked by decompression.
+   */
   readonly smallFetches?: boolean;
   readonly onRetry?: RetryListener | undefined;
 }
 
-/** One client from the inside. */
+/** Internal state and request machinery of one client. */
 export class Session implements RouteContext, ProbeContext {
   readonly smallFetches: boolean;
   readonly directory: BrokerDirectory;
@@ -128,7 +139,7 @@ export class Session implements RouteContext, ProbeContext {
     this.directory = new BrokerDirectory(addresses);
     this.#timeoutMs = timeoutMs;
     this.#onRetry = onRetry;
-    // A client may live by one stream for days, and its brokers move meanwhile.
+    // Refresh periodically, because a client can use a single stream for days while broker addresses change.
     const timer = setInterval(() => {
       if (this.#pool.isBusy) this.#learnBrokersBeside();
     }, BROKERS_AGE_MAX_MS).unref();
@@ -138,14 +149,17 @@ export class Session implements RouteContext, ProbeContext {
     });
   }
 
-  /** Tells whoever wants to know that something is tried again; in a turn of its own, so that it breaks nothing. */
+  /**
+   * Reports a retry to `onRetry` or as a process warning. The listener runs asynchronously so that it cannot
+   * disrupt the retry loop.
+   */
   readonly retried: RetryListener = (error, elapsedMs) => {
     const onRetry = this.#onRetry;
     if (onRetry !== undefined) setImmediate(() => onRetry(error, elapsedMs));
     else if (elapsedMs >= WARNING_AFTER_MS) this.#warn(error, elapsedMs);
   };
 
-  /** Makes a call, with retries. */
+  /** Executes a unary call with retries. */
   async call<Request, Response>(spec: CallSpec<Request, Response>): Promise<Response> {
     const { method, effect, route, expectedMs = 0 } = spec;
     checkCallOptions(method.path, spec.options, spec.optionNames);
@@ -168,7 +182,10 @@ export class Session implements RouteContext, ProbeContext {
     });
   }
 
-  /** Opens a stream that ends with `lifetime` at the latest; until its first message, with retries. */
+  /**
+   * Opens a server stream, and retries until its first message arrives. The stream is closed when `lifetime`
+   * closes.
+   */
   async openStream<Request, Response>(lifetime: Lifetime, spec: StreamSpec<Request, Response>) {
     const { method, route, options } = spec;
     this.#learnBrokersBeside();
@@ -185,7 +202,11 @@ export class Session implements RouteContext, ProbeContext {
     });
   }
 
-  /** A connection to the broker at `address`. @throws BellwetherError CONNECTION_FAILED when there is none in time */
+  /**
+   * Returns an established connection to the broker at `address`.
+   *
+   * @throws BellwetherError CONNECTION_FAILED if it cannot connect within `timeoutMs`.
+   */
   dial(address: string, timeoutMs: number): Promise<Connection> {
     this.#learnBrokersBeside();
     return this.#attempt(address, async (connection) => {
@@ -194,7 +215,9 @@ export class Session implements RouteContext, ProbeContext {
     });
   }
 
-  /** Watches over a request that `asked` is to answer within `silentMs`; see leader-watch.ts. Ends with `endAttempt`. */
+  /**
+   * Starts monitoring a request to a leader (see leader-watch.ts). Call `endAttempt` when the request completes.
+   */
   beginAttempt(asked: Asked, effect: Effect, silentMs = 0): Attempt {
     if (effect !== 'read') this.#standby.writes(performance.now());
     return this.#watch.begin(asked, effect, silentMs);
@@ -205,26 +228,27 @@ export class Session implements RouteContext, ProbeContext {
   }
 
   /**
-   * The life of what goes on beyond one call: ends with the client, or when `signal` aborts.
+   * Creates a cancellation scope for a long-running operation. It closes when the client closes or `signal` is
+   * aborted.
    *
-   * @throws BellwetherError CLIENT_CLOSED when the client is closed already.
+   * @throws BellwetherError CLIENT_CLOSED if the client is already closed.
    */
   beginLifetime(signal: AbortSignal | undefined): Lifetime {
     this.#lifetime.check();
     return this.#lifetime.within(signal);
   }
 
-  /** Bound of a call in milliseconds. */
+  /** Returns the timeout for a call in milliseconds: the call's own, or the client's default. */
   timeoutMs(options: CallOptions | undefined): number {
     return options?.timeoutMs === undefined ? this.#timeoutMs : checkedTimeoutMs(options.timeoutMs);
   }
 
-  /** A route to any broker, if possible not to the one at `avoid`. */
+  /** Returns a route to any broker, preferring one other than `avoid`. */
   anyBroker(avoid?: string): Route {
     return anyBroker(this, avoid);
   }
 
-  /** A route to the leader of a partition. */
+  /** Returns a route to the leader of a partition. */
   leaderOf(ref: PartitionRef, preference: Preference = 'leader'): Route {
     return leaderOf(this, ref, preference);
   }
@@ -243,7 +267,7 @@ export class Session implements RouteContext, ProbeContext {
     return toBrokers((await this.#send(address, method, {}, timeoutMs)).brokers);
   }
 
-  /** Asks one broker, once: what it says is about itself. */
+  /** Sends a request to one specific broker, without retries. */
   ask<Request, Response>(
     address: string,
     method: UnaryMethod<Request, Response>,
@@ -253,7 +277,7 @@ export class Session implements RouteContext, ProbeContext {
     return this.#send(address, method, request, timeoutMs);
   }
 
-  /** Ends every call and closes every connection. Idempotent. */
+  /** Cancels all calls and closes all connections. Idempotent. */
   close(): void {
     this.#watch.close();
     this.#lifetime.close();
@@ -272,7 +296,7 @@ export class Session implements RouteContext, ProbeContext {
     );
   }
 
-  /** As `#send`, but given up when the one asked is silent and another broker leads. */
+  /** Sends one attempt, and aborts it if the target is unresponsive and another broker has become the leader. */
   async #sendWatched<Request, Response>(
     { asked, effect, silentMs }: Waiting,
     method: UnaryMethod<Request, Response>,
@@ -287,7 +311,7 @@ export class Session implements RouteContext, ProbeContext {
     }
   }
 
-  /** What one broker gets of `timeoutMs` to say who leads: it may wait for an election. */
+  /** Returns the part of `timeoutMs` to allow for a leader lookup on one broker, which may wait for an election. */
   #lookUpMs(timeoutMs: number): number {
     return attemptTimeoutMs({
       effect: 'read',
@@ -301,7 +325,7 @@ export class Session implements RouteContext, ProbeContext {
     address: string,
     attempt: (connection: Connection) => Promise<Result>,
   ): Promise<Result> {
-    this.#lifetime.check(); // A closed pool must not open another channel.
+    this.#lifetime.check(); // Do not open a new channel after the pool has been closed.
     const connection = this.#pool.connection(address);
     connection.enter();
     try {
@@ -312,13 +336,13 @@ export class Session implements RouteContext, ProbeContext {
       connection.leave();
       if (fromServiceError(error).reason === 'CONNECTION_FAILED') {
         this.#pool.discard(connection);
-        this.#brokersLearnedAtMs = Number.NEGATIVE_INFINITY; // It may have moved.
+        this.#brokersLearnedAtMs = Number.NEGATIVE_INFINITY; // Refresh the broker list: the address may have changed.
       }
       throw error;
     }
   }
 
-  /** A leader's address may be news. */
+  /** Awaits a leader lookup, and records the leader's address in the broker directory if its term is newer. */
   async #heard(
     ref: PartitionRef,
     answer: Promise<PartitionLeaderResponse>,
@@ -329,18 +353,18 @@ export class Session implements RouteContext, ProbeContext {
     return response;
   }
 
-  /** Node prints a warning on stderr, unless the program listens to them. */
+  /** Emits a rate-limited process warning, which Node prints to stderr by default. */
   #warn(error: BellwetherError, elapsedMs: number): void {
     const nowMs = performance.now();
     if (nowMs - this.#warnedAtMs < WARNING_PAUSE_MS) return;
     this.#warnedAtMs = nowMs;
-    const text = `still trying after ${(elapsedMs / 1000).toFixed(1)} s: ${error.reason}: ${error.message}`;
+    const text = `still retrying after ${(elapsedMs / 1000).toFixed(1)} s: ${error.reason}: ${error.message}`;
     process.emitWarning(text, { type: 'BellwetherWarning', code: error.reason });
   }
 
   /**
-   * Learns all brokers of the cluster while the call itself goes on, so that the client outlives those
-   * that it was given. Failure is no error: the addresses known so far stay, the next call tries again.
+   * Refreshes the broker list in the background, so that the client keeps working if its bootstrap brokers fail. If
+   * the refresh fails, the known addresses are retained and the next call tries again.
    */
   #learnBrokersBeside(): void {
     if (this.#learning || performance.now() - this.#brokersLearnedAtMs < BROKERS_AGE_MAX_MS) return;

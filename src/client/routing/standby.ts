@@ -1,30 +1,34 @@
 /**
- * Keeps a client that goes on writing connected to all brokers. After a failover it then needs no handshake with the next
- * leader, which takes a fifth of the gap, and more with TLS. A client that writes for a moment, or not at all, dials nobody.
+ * Keeps standby connections to all brokers while a client is writing. After a failover, the client then needs no
+ * handshake with the new leader, which would account for a fifth of the write outage, and more with TLS. Clients
+ * that write only briefly or not at all open no standby connections.
  */
 import { probe } from '../../wire/tcp-probe.js';
 import type { Lifetime } from '../base/lifetime.js';
 
-/** Pause between two looks at the connections, while the client writes. */
+/** Interval between checks of the standby connections while the client is writing, in milliseconds. */
 export const STANDBY_LOOK_MS = 200;
 
-/** Longest wait for a broker to accept a connection, and then to answer. */
+/** Timeout for the TCP probe, and separately for the warm-up request, in milliseconds. */
 const GREETING_MS_MAX = 1_000;
 
-/** Pause before a broker is tried again that listens and does not answer, as when it refuses the client's certificate. */
+/**
+ * Backoff after a broker accepts the TCP connection but fails the request, for example by rejecting the client
+ * certificate.
+ */
 const REFUSED_PAUSE_MS = 10_000;
 
 export interface StandbyContext {
-  /** Addresses of the brokers to which the client has no connection. */
+  /** Returns the addresses of the brokers to which the client is not connected. */
   unconnected(): readonly string[];
-  /** Makes one cheap call. */
+  /** Sends a cheap request to establish the connection. */
   greet(address: string, timeoutMs: number): Promise<unknown>;
 }
 
 export class Standby {
   readonly #lifetime: Lifetime;
   readonly #context: StandbyContext;
-  /** Brokers that are being dialled, or left alone for a while. */
+  /** Addresses that are being connected to or are in backoff. */
   readonly #taken = new Set<string>();
   #nextLookMs: number | undefined;
 
@@ -33,7 +37,7 @@ export class Standby {
     this.#context = context;
   }
 
-  /** To be called for each write. */
+  /** Records a write, and opens any missing standby connections if a check is due. */
   writes(nowMs: number): void {
     this.#nextLookMs ??= nowMs + STANDBY_LOOK_MS;
     if (nowMs < this.#nextLookMs) return;
@@ -41,7 +45,10 @@ export class Standby {
     for (const address of this.#context.unconnected()) if (!this.#taken.has(address)) this.#dial(address);
   }
 
-  /** A TCP probe goes first: gRPC's dial of an address that swallows packets would keep the process alive for minutes. */
+  /**
+   * Connects to a broker. Starts with a TCP probe, because a gRPC connection attempt to an address that drops
+   * packets would keep the process alive for minutes.
+   */
   #dial(address: string): void {
     this.#taken.add(address);
     const release = (): void => void this.#taken.delete(address);

@@ -1,57 +1,78 @@
-/** The SDK's public types about leadership: who leads, how it came about, and where the time went. */
+/** Public SDK types for partition leadership: current leaders, failovers and the leadership history. */
 
+/** Result of `client.partitionLeader`: the leader and replicas of a partition. */
 export interface PartitionLeader {
+  /** ID of the leader. */
   readonly leader: string;
+  /** IDs of the other replicas, in assignment order. */
   readonly followers: readonly string[];
+  /** Term (leader epoch) of the leader. */
   readonly term: number;
+  /** Advertised address of the leader, as HOST:PORT. */
   readonly leaderAddress: string;
+  /** IDs of the in-sync replicas, including the leader. */
   readonly inSyncReplicas: readonly string[];
-  /** Exclusive; undefined when the answering broker holds no replica. */
+  /** High watermark (exclusive) as known to the responding broker. Undefined if that broker has no replica. */
   readonly highWatermark: number | undefined;
-  /** Milliseconds since the Unix epoch. */
+  /** Time at which the leader took over, in milliseconds since the Unix epoch. */
   readonly leaderSinceMs: number;
 }
 
+/** Result of `client.partitionFailover`. */
 export interface FailoverResult {
-  /** Broker that leads now; in a dry run the one that would lead. */
+  /** ID of the new leader. In a dry run, the ID of the broker that would become leader. */
   readonly newLeader: string;
-  /** Its term. A dry run begins no term: it is the present one then, and a failover would have a newer one. */
+  /** Term of the new leader. A dry run returns the current term, because it does not start an election. */
   readonly newTerm: number;
-  /** Milliseconds from the acceptance of the request to the first commit of the new term; 0 for no move. */
+  /**
+   * Milliseconds from the acceptance of the request to the first commit in the new term. 0 if leadership did not
+   * move.
+   */
   readonly failoverMs: number;
-  /** `WOULD_MOVE` is the answer to a dry run, and means that nothing was moved. */
+  /**
+   * Result of the request.
+   * - `MOVED`: leadership moved to `newLeader`.
+   * - `ALREADY_MOVED`: a broker other than `failedLeader` was already the leader.
+   * - `WOULD_MOVE`: a dry run passed all checks, and leadership did not move.
+   */
   readonly outcome: 'MOVED' | 'ALREADY_MOVED' | 'WOULD_MOVE';
-  /** Where the time went; undefined when this call moved nothing. */
+  /** Duration of each failover phase. Undefined if this call did not move leadership. */
   readonly timeline: LeadershipTimeline | undefined;
 }
 
-/** The leader after a transfer. */
+/** Result of `Admin.transferLeadership`. */
 export interface TransferResult {
-  /** Broker that leads now, and has committed in its term. */
+  /** ID of the leader after the transfer. This broker has committed an entry in its term. */
   readonly leader: string;
+  /** Term of the leader after the transfer. */
   readonly term: number;
-  /** Milliseconds from the acceptance of the request to the first commit of the new term; 0 for no move. */
+  /**
+   * Milliseconds from the acceptance of the request to the first commit in the new term. 0 if leadership did not
+   * move.
+   */
   readonly transferMs: number;
+  /** `ALREADY_MOVED` if the target was already the leader, and `MOVED` otherwise. */
   readonly outcome: 'MOVED' | 'ALREADY_MOVED';
-  /** Where the time went; undefined when this call moved nothing. */
+  /** Duration of each phase of the transfer. Undefined if this call did not move leadership. */
   readonly timeline: LeadershipTimeline | undefined;
 }
 
 /**
- * Why leadership moved.
- * - `CREATED`: the first election of a new partition.
- * - `CONNECTION_LOST`: the connection to the leader broke: its process ended, or its host reset it.
- * - `HEARTBEAT_MISSED`: the leader was silent for too long: it hung, or the link to it is cut.
- * - `REQUESTED`: partitionFailover or transferLeadership asked for it.
- * - `SHUTDOWN`: the leader was being stopped, and handed over first.
- * - `DISK_STALLED`: the disk of the leader did not answer, so it gave up.
- * - `BALANCED`: leadership went back to the preferred leader.
- * - `REASSIGNED`: the replica of the leader was moved to another broker.
- * - `QUORUM_LOST`: the leader heard from no quorum any more, so it gave up.
- * - `RESTARTED`: the replicas that elected had been started again.
- * - `DISK_FULL`: the disk of the leader was short of room, and another broker's was not.
- * - `UNKNOWN`: the cluster does not know.
- * - `CAUSE_<n>`: cause number n of a newer broker, which this version has no name for.
+ * Cause of a leader change.
+ * - `CREATED`: the partition was created and got its first leader.
+ * - `CONNECTION_LOST`: the connection to the leader closed, because its process exited or its host reset the
+ *   connection.
+ * - `HEARTBEAT_MISSED`: the leader's heartbeats timed out, because it hung or the network was partitioned.
+ * - `REQUESTED`: a client called `partitionFailover` or `transferLeadership`.
+ * - `SHUTDOWN`: the leader transferred leadership during a controlled shutdown.
+ * - `DISK_STALLED`: the leader stepped down because its disk stopped responding.
+ * - `BALANCED`: leader balancing moved leadership back to the preferred leader.
+ * - `REASSIGNED`: the leader's replica was reassigned to another broker.
+ * - `QUORUM_LOST`: the leader stepped down because it could not reach a quorum.
+ * - `RESTARTED`: the replicas elected a leader after they restarted.
+ * - `DISK_FULL`: the leader was low on disk space and another broker was not.
+ * - `UNKNOWN`: the cluster could not determine the cause.
+ * - `CAUSE_<n>`: a newer broker reported cause number n, which this SDK version does not recognize.
  */
 export type LeadershipCause =
   | 'CREATED'
@@ -69,83 +90,109 @@ export type LeadershipCause =
   | `CAUSE_${number}`;
 
 /**
- * Where the time of one change of leadership went. All in milliseconds with a fraction, by the monotonic
- * clock of one broker. The three phases follow each other: detect, elect, commit.
+ * Duration of the phases of one leader change. The phases are, in order, failure detection, election and first
+ * commit. All values are fractional milliseconds, measured with the monotonic clock of one broker.
  */
 export interface LeadershipTimeline {
-  /** From the last sign of life of the old leader to its suspicion; undefined when it was not suspected. */
+  /**
+   * Time from the last contact with the old leader until its failure was detected. Undefined if no failure was
+   * detected.
+   */
   readonly detectMs: number | undefined;
-  /** From the suspicion, or the order to campaign, to the election; undefined when not known. */
+  /**
+   * Time from failure detection, or from the request to start an election, until the election was won. Undefined if
+   * unknown.
+   */
   readonly electMs: number | undefined;
-  /** From the election to the first commit of the new term: the partition can be written from then on. */
+  /** Time from the election to the first commit in the new term, after which the partition accepts writes. */
   readonly commitMs: number;
-  /** The phases that are known, together. */
+  /** Sum of `detectMs`, `electMs` and `commitMs`. Undefined phases count as 0. */
   readonly totalMs: number;
-  /** For how long a live leader and its successor refused writes; undefined when nobody handed over. */
+  /**
+   * Time for which writes were blocked during a leadership transfer. Undefined if the change was not a transfer.
+   */
   readonly blockedMs: number | undefined;
-  /** From the first commit to the first acknowledged record; undefined for none (yet), or none within 10 s. */
+  /**
+   * Time from the first commit to the first acknowledged record. Undefined if no record has been acknowledged yet,
+   * or none was acknowledged within 10 s.
+   */
   readonly firstWriteMs: number | undefined;
 }
 
-/** One change of leadership. */
+/** One leader change of a partition, as recorded in the leadership history. */
 export interface LeadershipChange {
-  /** Position in the history of the cluster, from 1; the same at every broker. */
+  /** Sequence number in the cluster's leadership history. It starts at 1 and is the same on every broker. */
   readonly sequence: number;
+  /** Topic name. */
   readonly topic: string;
-  /** Number of the partition, from 0. */
+  /** Partition number, starting at 0. */
   readonly partition: number;
-  /** Broker that took over. */
+  /** ID of the new leader. */
   readonly leader: string;
+  /** Term of the new leader. */
   readonly term: number;
-  /** Broker that led before; undefined for none, or when it is not known. */
+  /** ID of the previous leader. Undefined if there was none or it is unknown. */
   readonly previousLeader: string | undefined;
-  /** 0 for none. */
+  /** Term of the previous leader, or 0 if there was none. */
   readonly previousTerm: number;
+  /** Cause of the leader change. */
   readonly cause: LeadershipCause;
-  /** When the new leader had committed in its term, in milliseconds since the Unix epoch, by its clock. */
+  /**
+   * Time of the new leader's first commit in its term, in milliseconds since the Unix epoch on that leader's clock.
+   */
   readonly changedAtMs: number;
-  /** Undefined when the broker does not tell. */
+  /** Duration of each phase of the change. Undefined if the broker did not report it. */
   readonly timeline: LeadershipTimeline | undefined;
 }
 
-/** Which failovers to list. */
+/** Filter for `client.listFailovers`. */
 export interface FailoverFilter {
-  /** Default: all topics. */
+  /** Topic to list failovers for. Defaults to all topics. */
   readonly topic?: string | undefined;
-  /** Only this partition of `topic`, which must be given then. */
+  /** Partition to list failovers for. Requires `topic`. Defaults to all partitions. */
   readonly partition?: number | undefined;
-  /** How many at most: 1 to 1000. Default 100. */
+  /** Maximum number of failovers to return, from 1 to 1000. Defaults to 100. */
   readonly limit?: number | undefined;
 }
 
-/** How to watch. */
+/** Options for `client.watchLeadership`. */
 export interface WatchLeadershipOptions {
-  /** Only these topics. Default: all, those created later included. */
+  /** Topics to watch. Defaults to all topics, including topics that are created later. */
   readonly topics?: readonly string[] | undefined;
-  /** Begin behind this sequence: the last one that was received, from 0. Default: with what comes next. */
+  /**
+   * Sequence number after which the watch starts, usually that of the last change received. Pass 0 to start at the
+   * beginning of the history. By default, the watch reports only new changes.
+   */
   readonly afterSequence?: number | undefined;
-  /** Ends the watch when it aborts. The iteration is done then; it does not throw. */
+  /** Signal that stops the watch. When it is aborted, the iteration completes without an error. */
   readonly signal?: AbortSignal | undefined;
-  /** Longest time in milliseconds without any broker that answers: 1 to an hour. Default: the client's. */
+  /**
+   * Maximum time to wait for any broker to accept the watch, in milliseconds, from 1 ms to 1 hour. Defaults to the
+   * client's `timeoutMs`.
+   */
   readonly timeoutMs?: number | undefined;
   /**
-   * Called once, when a broker has taken the watch on: every change after this sequence will be told. A watch
-   * that saw no change yet can be begun again behind it. `lastSequence` is that of the newest change so far: when
-   * it is smaller, nothing is told until the history has passed `sequence`.
+   * Callback that is invoked once, when a broker first accepts the watch. The watch reports every change after
+   * `sequence`, so pass that value as `afterSequence` to resume a watch that has not received a change yet.
+   *
+   * `lastSequence` is the sequence number of the newest change in the history. If it is lower than `sequence`, the
+   * watch reports nothing until the history has passed `sequence`.
    */
   readonly onStart?: ((sequence: number, lastSequence: number | undefined) => void) | undefined;
 }
 
 /**
- * Why a replica does not lead, or may not take over now.
- * - `NOT_HEARD_FROM`: the answering broker does not hear from it.
- * - `LAGGING`: it has not everything that is committed.
- * - `COOLING_DOWN`: it failed, or was moved away from, a short while ago; `coolDownMs` says for how long yet.
- * - `LEARNER`: it is being added and does not vote yet.
- * - `NO_QUORUM`: it could lead, and no quorum of the replicas is heard from to elect it.
- * - `BALANCE_OFF`: it is preferred and could lead, but leadership is not moved back by itself.
- * - `BALANCE_PENDING`: it is preferred and could lead: leadership moves back soon.
- * - `OBSTACLE_<n>`: obstacle number n of a newer broker, which this version has no name for.
+ * Reason why a replica is not the leader or cannot currently become the leader.
+ * - `NOT_HEARD_FROM`: the responding broker considers the replica's broker to be down.
+ * - `LAGGING`: the replica is missing committed entries.
+ * - `COOLING_DOWN`: the replica recently failed or had its leadership moved away. `coolDownMs` is the remaining
+ *   cool-down.
+ * - `LEARNER`: the replica is still being added and cannot vote yet.
+ * - `NO_QUORUM`: the replica is eligible, but too few replicas are reachable to elect it.
+ * - `BALANCE_OFF`: the replica is the preferred leader and is eligible, but leader balancing is disabled.
+ * - `BALANCE_PENDING`: the replica is the preferred leader and is eligible, and leader balancing will soon move
+ *   leadership to it.
+ * - `OBSTACLE_<n>`: a newer broker reported reason number n, which this SDK version does not recognize.
  */
 export type LeadershipObstacle =
   | 'NOT_HEARD_FROM'
@@ -157,30 +204,43 @@ export type LeadershipObstacle =
   | 'BALANCE_PENDING'
   | `OBSTACLE_${number}`;
 
-/** What speaks for and against one replica. */
+/** Eligibility of one replica to become the partition leader. */
 export interface ReplicaStanding {
+  /** Broker ID. */
   readonly broker: string;
+  /** Whether this replica is the leader. */
   readonly leads: boolean;
-  /** Empty for the leader, and for one that could take over but is not preferred. */
+  /**
+   * Reasons why this replica is not the leader. Empty for the leader, and for an eligible replica that is not the
+   * preferred leader.
+   */
   readonly obstacles: readonly LeadershipObstacle[];
-  /** Entries of the leader's log that it lacks; undefined when the leader could not be asked. */
+  /**
+   * Number of log entries by which this replica lags behind the leader. Undefined if the leader could not be
+   * queried.
+   */
   readonly lagEntries: number | undefined;
-  /** Milliseconds for which it is still left alone; 0 for none. */
+  /**
+   * Remaining cool-down before leadership can move back to this replica, in milliseconds. 0 if there is no
+   * cool-down.
+   */
   readonly coolDownMs: number;
 }
 
-/** Why a partition is led as it is. */
+/** Result of `client.explainLeader`: the current leader of a partition and the eligibility of each replica. */
 export interface LeaderExplanation {
-  /** Undefined while no leader is known. */
+  /** ID of the current leader. Undefined if no leader is known. */
   readonly leader: string | undefined;
-  /** Its term, or the newest one known. */
+  /** Term of the current leader, or the latest known term if there is no leader. */
   readonly term: number;
-  /** The first replica, which leads when nothing speaks against it. */
+  /** ID of the preferred leader, which is the first replica in the partition's assignment. */
   readonly preferredLeader: string;
-  /** The answer in one sentence, for people. */
+  /** Human-readable explanation in one sentence. */
   readonly summary: string;
-  /** Every replica, in preference order. */
+  /** Eligibility of each replica, in assignment order. */
   readonly replicas: readonly ReplicaStanding[];
-  /** The newest first, at most 8; the first election of the partition included. */
+  /**
+   * Most recent leader changes, newest first and at most 8. The partition's initial leader also counts as a change.
+   */
   readonly changes: readonly LeadershipChange[];
 }

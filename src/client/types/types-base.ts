@@ -1,36 +1,49 @@
-/** The SDK's public types that the others are made of. */
+/** Basic public SDK types that the other type modules share. */
 
-/** Options that every call takes. */
+/** Options that every client call accepts. */
 export interface CallOptions {
-  /** Bound of this call in milliseconds, retries included. Default: the client's. */
+  /** Timeout for this call in milliseconds, including retries. Defaults to the client's `timeoutMs`. */
   readonly timeoutMs?: number;
 }
 
+/** Identifies a partition by topic name and partition number. */
 export interface PartitionRef {
+  /** Topic name. */
   readonly topic: string;
-  /** Number of the partition, from 0. */
+  /** Partition number, starting at 0. */
   readonly partition: number;
 }
 
+/** Leader and replicas of one partition. */
 export interface PartitionInfo {
+  /** Partition number, starting at 0. */
   readonly partition: number;
-  /** Undefined while no leader is known. */
+  /** ID of the leader. Undefined if no leader is known. */
   readonly leader: string | undefined;
-  /** 0 while no leader is known. */
+  /** Term (leader epoch) of the leader, or 0 if no leader is known. */
   readonly term: number;
+  /** IDs of the brokers that have a replica, with the preferred leader first. */
   readonly replicas: readonly string[];
+  /** IDs of the in-sync replicas, including the leader. */
   readonly inSyncReplicas: readonly string[];
+  /** IDs of the replicas that the responding broker considers to be down. */
   readonly offlineReplicas: readonly string[];
 }
 
+/** Metadata of a topic and its partitions. */
 export interface TopicInfo {
+  /** Topic name. */
   readonly topic: string;
-  /** Identity of the topic, a UUID: another one when it was deleted and created again. Empty at brokers of 0.1.0. */
+  /**
+   * Topic ID, a UUID. A topic that is deleted and recreated gets a new ID. Empty if the broker runs version 0.1.0.
+   */
   readonly topicId: string;
+  /** Metadata of each partition. */
   readonly partitions: readonly PartitionInfo[];
 }
 
+/** A consumer group's offset for one partition. */
 export interface CommittedOffset extends PartitionRef {
-  /** Next offset to read. */
+  /** Offset of the next record that the consumer group will read. */
   readonly offset: number;
 }

@@ -1,167 +1,215 @@
-/** The SDK's public types of the consumer. */
+/** Public SDK types for the consumer. */
 import type { PartitionRef } from './types-base.js';
 import type { ConsumedRecord, ReadableRecord } from './types-records.js';
 
 /**
- * Where to begin to read.
- * - a number: this offset, inclusive;
- * - `earliest`: the log start offset; `latest`: records that come after the beginning only;
- * - `{ timestampMs }`: the first record with at least this timestamp;
- * - `committed`: what the consumer's group has committed, or its `fallback` where that is nothing.
+ * Position at which a consumer starts reading a partition.
+ * - A number: that offset, inclusive.
+ * - `earliest`: the log start offset.
+ * - `latest`: the end of the log, so that the consumer reads only records produced after it starts.
+ * - `{ timestampMs }`: the first record with a timestamp greater than or equal to this value.
+ * - `committed`: the group's committed offset, or the consumer's `fallback` position if there is none.
  */
 export type StartPosition = number | 'earliest' | 'latest' | 'committed' | { readonly timestampMs: number };
 
-/** A partition to read. */
+/** A manually assigned partition and its start position. */
 export interface ConsumedPartition extends PartitionRef {
-  /** Default: 'committed' for a consumer with a group, else 'earliest'. */
+  /** Start position. Defaults to 'committed' if the consumer has a group, and to 'earliest' otherwise. */
   readonly from?: StartPosition;
 }
 
-/** Options of `client.consumer`. */
+/** Options for `client.consumer` with manual partition assignment. */
 export interface ConsumerOptions {
-  /** At least one, each once, at most 1000. */
+  /** Partitions to read, from 1 to 1000, without duplicates. */
   readonly partitions: readonly ConsumedPartition[];
-  /** Whose offsets are committed. Default: none, and `commit` is refused. */
+  /** Consumer group under which offsets are committed. Without a group, `commit()` is rejected. */
   readonly group?: string;
-  /** Where to begin without a committed offset. Default 'earliest'. */
+  /**
+   * Start position for a partition that has no committed offset (Kafka: `auto.offset.reset`). Defaults to
+   * 'earliest'.
+   */
   readonly fallback?: 'earliest' | 'latest';
   /**
-   * Which generation of the group this consumer is of: its commits are refused with FENCED_GENERATION once a later one
-   * has committed, so that a consumer that was replaced cannot set the offsets back.
-   * - a number, from 0 to 2^31 - 1, for consumers whose generations are counted elsewhere;
-   * - `claim`: when the first iteration begins, the consumer takes all of its partitions with the next generation,
-   *   from whoever reads them, where they are. What that one has handled and not committed is read again.
+   * Group generation of this consumer, used for fencing. After a later generation has committed, this consumer's
+   * commits fail with FENCED_GENERATION, so a replaced consumer cannot rewind the offsets.
+   * - A number from 0 to 2^31 - 1: a generation that the application tracks itself.
+   * - `claim`: when the first iteration starts, the consumer takes over its partitions at their committed offsets
+   *   with the next generation, which fences the previous consumer. Records that the previous consumer processed
+   *   but did not commit are read again.
    *
-   * Default: none, and refused once any is stored.
+   * By default, commits carry no generation. A partition rejects such commits once it has stored a generation for
+   * the group.
    */
   readonly generation?: number | 'claim';
-  /** Commits what has been handled so often, in milliseconds: 10 to an hour. Default: only `commit()` does. */
+  /**
+   * Interval at which the offsets of processed records are committed automatically, in milliseconds, from 10 ms to
+   * 1 hour. By default, auto-commit is disabled and only `commit()` commits offsets.
+   */
   readonly autoCommitIntervalMs?: number;
   /**
-   * Bytes of batches of all partitions that are fetched ahead, a batch aside: 65536 to 1 GiB. Default 8 MiB.
-   * Beside them gRPC holds up to 16 messages of `maxBytes` for each partition.
+   * Maximum number of bytes to prefetch across all partitions, from 64 KiB to 1 GiB. Defaults to 8 MiB. The limit
+   * is soft, so that a larger batch can still be read. In addition, gRPC buffers up to 16 responses of `maxBytes`
+   * for each partition.
    */
   readonly prefetchBytes?: number;
-  /** Bytes of one message of a broker, one larger batch aside: 1 to 2097152. Default 262144. */
+  /**
+   * Maximum size of one broker response in bytes, from 1 to 2097152. Defaults to 262144. A single batch that
+   * exceeds the limit is still returned.
+   */
   readonly maxBytes?: number;
-  /** Ends the iteration once every partition has been read up to what was committed at its beginning. Default false. */
+  /**
+   * Whether to stop when every partition has been read up to the high watermark that it had at the start of the
+   * iteration. Defaults to false.
+   */
   readonly untilEnd?: boolean;
-  /** Ends the iteration, without an error, when it aborts: no further record is handed out. */
+  /** Signal that stops the iteration without an error. No more records are delivered after it is aborted. */
   readonly signal?: AbortSignal;
-  /** How long a partition may have no leader until the iteration ends with an error, in milliseconds. Default 60000. */
+  /**
+   * Maximum time that a partition can be without a leader before the iteration fails, in milliseconds. Defaults to
+   * 60000.
+   */
   readonly timeoutMs?: number;
 }
 
 /**
- * Options of `client.consumer` for a member of a group that shares topics out among its members. Partitions go from one to
- * another as members come and go: what was handled is committed before, and read again only where a member died.
+ * Options for `client.consumer` with a topic subscription. The group assigns partitions to its members and
+ * rebalances when members join or leave. Offsets are committed before a partition is revoked, so a rebalance
+ * redelivers records only if a member has failed.
  */
 export interface GroupConsumerOptions extends Pick<
   ConsumerOptions,
   'fallback' | 'prefetchBytes' | 'maxBytes' | 'signal' | 'timeoutMs'
 > {
   /**
-   * At least one, at most 1000. A RegExp stands for all topics that it matches, also those that are created later; topics whose
-   * names begin with two underscores are left out.
+   * Topics to subscribe to, from 1 to 1000. A RegExp subscribes to all matching topics, including topics that are
+   * created later. It never matches internal topics, whose names start with two underscores.
    */
   readonly topics: readonly (string | RegExp)[];
-  /** Its name. Kafka's clients cannot be members of the same group. */
+  /** Name of the consumer group. SDK consumers and Kafka clients cannot be members of the same group. */
   readonly group: string;
-  /** Commits what has been handled so often, in milliseconds: 10 to an hour. Default 1000. */
+  /**
+   * Interval at which the offsets of processed records are committed automatically, in milliseconds, from 10 ms to
+   * 1 hour. Defaults to 1000.
+   */
   readonly autoCommitIntervalMs?: number;
-  /** Told which partitions this member reads from now on, before their first record. */
+  /** Callback that receives the member's new assignment, before any record from those partitions is delivered. */
   readonly onAssigned?: (partitions: readonly PartitionRef[]) => void;
-  /** Told when it reads them no more, once what was handled is committed. */
+  /** Callback that receives the revoked partitions, after the offsets of processed records have been committed. */
   readonly onRevoked?: (partitions: readonly PartitionRef[]) => void;
 }
 
-/** Records of one partition that came together. */
+/** A batch of records fetched from one partition. */
 export interface ConsumedBatch extends PartitionRef {
-  /** Offset of the first record. */
+  /** Offset of the first record in the batch. */
   readonly baseOffset: number;
-  /** Offset behind the last record: where to read on. */
+  /** Offset at which to continue reading after this batch. */
   readonly nextOffset: number;
+  /** Number of offsets that the batch spans. A batch in a compacted topic can contain fewer records. */
   readonly recordCount: number;
-  /** First offset not known to be committed when the batch was sent, exclusive. */
+  /** High watermark of the partition when the broker sent the batch. */
   readonly highWatermark: number;
-  /** Smallest readable offset, inclusive. */
+  /** Log start offset of the partition when the broker sent the batch. */
   readonly logStartOffset: number;
   /**
-   * The records, decoded by this call. Keys and values are views of the batch: to keep one of them for long, copy
-   * it, or the whole batch stays in memory.
+   * Decodes and returns the records of the batch. Keys and values are views of the batch's buffer. Copy any that
+   * you retain, or the whole batch stays in memory.
    *
-   * @throws BellwetherError CORRUPT_RECORD_BATCH, UNSUPPORTED_RECORD_BATCH for a codec that this Node has not. Metadata has
-   * the `topic`, the `partition`, the `offset` of the batch and the `next_offset` behind it: `seek` there to leave it out.
+   * @throws BellwetherError CORRUPT_RECORD_BATCH if the batch cannot be decoded, or UNSUPPORTED_RECORD_BATCH if its
+   * compression codec is unknown. The error metadata contains `topic`, `partition`, `offset` and `next_offset`. To
+   * skip the batch, `seek` to `next_offset`.
    */
   records(): readonly ReadableRecord[];
 }
 
-/** A record and the partition that it came from. */
+/** A consumed record together with its topic and partition. */
 export interface PartitionRecord extends ConsumedRecord, PartitionRef {}
 
-/** Is given one record after the other. One that returns a promise is done when that is. */
+/** Handler for `eachMessage`, called once per record. If it returns a promise, the consumer awaits it. */
 export type MessageHandler = (record: PartitionRecord & ReadableRecord) => unknown;
 
-/** Is given one batch after the other. */
+/** Handler for `eachBatch`, called once per batch. If it returns a promise, the consumer awaits it. */
 export type BatchHandler = (batch: ConsumedBatch) => unknown;
 
-/** Options of `eachMessage` and `eachBatch`. */
+/** Options for `eachMessage` and `eachBatch`. */
 export interface HandlerOptions {
-  /** Partitions that are handled at the same time, 1 to 1000; each of them in order. Default 1. */
+  /**
+   * Number of partitions to process concurrently, from 1 to 1000. Defaults to 1. Records within a partition are
+   * always processed in order.
+   */
   readonly partitionsConsumedConcurrently?: number;
 }
 
 /**
- * Reads partitions. A failover is not seen: reading goes on at the next offset, no record comes twice and none is
- * left out. One iteration at a time; a new one goes on where the last one ended, in every partition.
+ * Reads records from partitions. Failovers are transparent: the consumer resumes at the next offset, without
+ * duplicates or gaps. Only one iteration can be active at a time. A new iteration resumes each partition at the
+ * position where the previous one stopped.
  *
- * `commit()` stores all that was handed out, the record or batch at hand with it: call it when that is done. Automatic
- * commits store what was handled, that is, when the next was asked for: a consumer that dies reads again what it was at.
+ * `commit()` commits every delivered record, including the current record or batch, so call it after processing.
+ * Auto-commit treats a record as processed only when the next one is requested. If the consumer crashes, the record
+ * that it was processing is therefore read again.
  *
- * @throws BellwetherError in the iteration: OFFSET_OUT_OF_RANGE when the records to come were deleted (metadata has
- * `log_start_offset`: `seek` there and iterate again), UNKNOWN_TOPIC_OR_PARTITION when the topic was, NO_LEADER,
- * CONNECTION_FAILED, ... when nobody led a partition for `timeoutMs`; FENCED_GENERATION at an automatic commit when
- * another consumer has taken the group over: stop, it reads on.
+ * An iteration can throw these errors:
+ *
+ * @throws BellwetherError OFFSET_OUT_OF_RANGE if the next records have been deleted. To continue, `seek` to the
+ * `log_start_offset` in the error metadata and iterate again.
+ * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION if the topic has been deleted.
+ * @throws BellwetherError NO_LEADER, CONNECTION_FAILED or a similar reason if a partition has had no reachable
+ * leader for `timeoutMs`.
+ * @throws BellwetherError FENCED_GENERATION if auto-commit fails because another consumer has taken over the group.
+ * Stop this consumer.
  */
 export interface Consumer {
-  /** Batch by batch: the fast way. Breaking out of the loop cancels the calls. */
+  /**
+   * Iterates over record batches, which is faster than iterating over records. Exiting the loop cancels the fetch
+   * streams.
+   */
   batches(): AsyncIterableIterator<ConsumedBatch, void, undefined>;
-  /** Record by record. */
+  /** Iterates over individual records. Exiting the loop cancels the fetch streams. */
   records(): AsyncIterableIterator<PartitionRecord & ReadableRecord, void, undefined>;
-  /** As `records()`. */
+  /** Iterates over individual records. Equivalent to `records()`. */
   [Symbol.asyncIterator](): AsyncIterator<PartitionRecord & ReadableRecord, void, undefined>;
   /**
-   * Has `handler` handle every record, several partitions at the same time if `options` say so. Resolves once the consumer is
-   * closed, or aborted, or at its end, and the handlers under way are done.
+   * Calls `handler` for every record. Resolves after the consumer is closed, is aborted or reaches the end of the
+   * log with `untilEnd`, and all running handlers have finished.
    *
-   * What a handler throws ends it: nothing new is begun, the other handlers end, what was handled is committed, and this
-   * rejects with the same. The record is read again by whoever reads on. Until a handler is done, its record does not count as
-   * handed out: `commit()` leaves it out.
+   * If the handler throws, the consumer stops delivering records, waits for the other running handlers, commits the
+   * processed records if auto-commit is enabled, and rejects with the handler's error. The failed record is
+   * delivered again when consumption resumes. `commit()` does not include a record until its handler has finished.
    */
   eachMessage(handler: MessageHandler, options?: HandlerOptions): Promise<void>;
-  /** As `eachMessage`, batch by batch. A batch counts as a whole. */
+  /**
+   * Calls `handler` for every batch, with the same completion and error behavior as `eachMessage`. A batch counts
+   * as processed only after the handler has finished.
+   */
   eachBatch(handler: BatchHandler, options?: HandlerOptions): Promise<void>;
   /**
-   * Ends what runs, for good: the record at hand is done first, and committed where that is automatic; a member leaves its group
-   * then. Resolves after that, so neither a handler nor the body of the loop can wait for it.
+   * Closes the consumer permanently. Resolves after the current record has been processed, auto-commit (if enabled)
+   * has committed it, and a subscribed consumer has left its group. Do not await this method inside a handler or
+   * the body of the loop, because that deadlocks.
    */
   close(): Promise<void>;
-  /** Holds partitions up: from the next record on nothing of them is handed out until `resume`. */
+  /** Suspends delivery from the given partitions, starting with the next record, until `resume` is called. */
   pause(partitions: readonly PartitionRef[]): void;
+  /** Resumes delivery from partitions that were paused with `pause`. */
   resume(partitions: readonly PartitionRef[]): void;
-  /** Goes on at another offset, with what the iteration hands out next. */
+  /** Sets the offset of the next record to deliver from a partition. */
   seek(partition: PartitionRef, offset: number): void;
-  /** Offset of the next record that is handed out; undefined until that is known. */
+  /** Returns the offset of the next record to deliver from a partition, or undefined if it is not known yet. */
   position(partition: PartitionRef): number | undefined;
-  /** Records that are committed and not handed out yet, as of the last message; undefined until that is known. */
+  /**
+   * Returns the partition's high watermark, as of the last broker response, minus the consumer's position. Returns
+   * undefined if either is not known yet.
+   */
   lag(partition: PartitionRef): number | undefined;
-  /** Of this consumer in its group; undefined without one, and until `claim` has been done. */
+  /** Group generation of this consumer. Undefined if it uses no generation, or has not yet claimed its group. */
   readonly generation: number | undefined;
   /**
-   * Stores for the group what was handed out, or `offsets`: the next to read of each.
+   * Commits offsets for the consumer group. By default, commits the position after the last delivered record of
+   * each partition. Each entry in `offsets` must contain the offset of the next record to read.
    *
-   * @throws BellwetherError INVALID_REQUEST without a group, and before the group that it claims is claimed.
-   * @throws BellwetherError FENCED_GENERATION when another consumer has taken the group over: stop, it reads on.
+   * @throws BellwetherError INVALID_REQUEST if the consumer has no group, or uses `generation: 'claim'` and has not
+   * claimed the group yet.
+   * @throws BellwetherError FENCED_GENERATION if another consumer has taken over the group. Stop this consumer.
    */
   commit(offsets?: readonly (PartitionRef & { readonly offset: number })[]): Promise<void>;
 }

@@ -1,69 +1,85 @@
-/** The SDK's public types of committed offsets. */
+/** Public SDK types for consumer groups and committed offsets. */
 import type { CallOptions, CommittedOffset, PartitionRef } from './types-base.js';
 
-/** What a partition has stored of a consumer group. */
+/** A consumer group's committed offset for one partition, as stored by the broker. */
 export interface StoredOffset extends CommittedOffset {
-  /** That the last commit gave; undefined for a group that counts none. */
+  /** Generation of the last commit. Undefined if the group does not use generations. */
   readonly generation: number | undefined;
-  /** When the leader took the commit, by its clock, in milliseconds since the Unix epoch. */
+  /** Time at which the leader accepted the commit, in milliseconds since the Unix epoch on the leader's clock. */
   readonly committedAtMs: number;
 }
 
 /**
- * What the members of a consumer group are at, in Kafka's words: there are none; they join; they are told what each of them has; they
- * read. Another text is of a later release.
+ * State of a consumer group, with the same names as in Kafka. Newer brokers can report other values.
+ * - `Empty`: the group has no members.
+ * - `PreparingRebalance`: members are joining.
+ * - `CompletingRebalance`: members are receiving their assignments.
+ * - `Stable`: members are consuming.
  */
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable' | (string & {});
 
-/** What a consumer group has in all partitions. */
+/** Summary of a consumer group across all partitions. */
 export interface GroupSummary {
+  /** Name of the consumer group. */
   readonly group: string;
+  /** Current state of the group. */
   readonly state: GroupState;
+  /** Number of members in the group. */
   readonly memberCount: number;
-  /** Partitions of which it has committed an offset. */
+  /** Number of partitions for which the group has a committed offset. */
   readonly partitionCount: number;
-  /** Committed records that it has not read yet; deleted ones do not count. */
+  /** Total consumer lag in records. Records that have been deleted are not counted. */
   readonly lag: number;
-  /** When the last commit was taken, in milliseconds since the Unix epoch; 0 without one. */
+  /** Time of the group's last commit, in milliseconds since the Unix epoch, or 0 if it has never committed. */
   readonly committedAtMs: number;
 }
 
-/** A consumer group, its members, and what it has committed. */
+/** State, members and committed offsets of a consumer group. */
 export interface GroupDescription {
+  /** Name of the consumer group. */
   readonly group: string;
+  /** Current state of the group. */
   readonly state: GroupState;
-  /** Those that share topics out among themselves; a consumer that names its partitions is none. */
+  /** Members that have subscribed to topics. Consumers with manual partition assignment are not members. */
   readonly members: readonly GroupMember[];
+  /** Committed offsets of the group. */
   readonly offsets: readonly StoredOffset[];
 }
 
+/** A member of a consumer group. */
 export interface GroupMember {
+  /** Member ID assigned by the group coordinator. */
   readonly memberId: string;
-  /** Of a static member of Kafka's protocol. */
+  /**
+   * Instance ID of a Kafka client that uses static membership (`group.instance.id`). Undefined for other members.
+   */
   readonly instanceId: string | undefined;
-  /** What the client calls itself. */
+  /** Client ID of the member. Undefined if the client did not send one. */
   readonly clientId: string | undefined;
-  /** Address from which it is connected. */
+  /** Address from which the member is connected. */
   readonly host: string;
-  /** What it reads; nothing while that is shared out anew. */
+  /** Partitions assigned to the member. Empty during a rebalance. */
   readonly partitions: readonly PartitionRef[];
 }
 
+/** Options for `client.commitOffsets`. */
 export interface CommitOptions extends CallOptions {
   /**
-   * Generation of the member that commits, from 0 to 2^31 - 1. A partition refuses one that is lower than what it
-   * has stored, so that a member that was replaced cannot set the offset back. Undefined for a group that counts
-   * none: refused once any is stored.
+   * Generation of the committing consumer, from 0 to 2^31 - 1. A partition rejects a generation that is lower than
+   * the stored one, so a replaced consumer cannot rewind the offset. Omit it if the group does not use generations.
+   * A partition that has stored a generation rejects commits without one.
    */
   readonly generation?: number | undefined;
   /**
-   * Take the generation for this member alone: it must be higher than the stored one, so of two members that claim
-   * the same one wins. Not sent again when in doubt: the second time it would be refused by itself. Default false.
+   * Whether to claim `generation` exclusively. The generation must then be higher than the stored one, so only one
+   * of two consumers that claim the same generation succeeds. A claim with an unknown outcome is not retried,
+   * because a successful first attempt would fence the retry. Defaults to false.
    */
   readonly claim?: boolean | undefined;
 }
 
+/** Options for `Admin.deleteGroup`. */
 export interface DeleteGroupOptions extends CallOptions {
-  /** Only what the group has committed in this topic; in all of them where it is left out. */
+  /** Topic whose committed offsets to delete. Defaults to all topics. */
   readonly topic?: string | undefined;
 }

@@ -1,56 +1,74 @@
-/** The SDK's public types of records. */
+/** Public SDK types for records. */
 
-/** Bytes of a record; text is sent as UTF-8. */
+/** Key, value or header value of a record to produce. Strings are encoded as UTF-8. */
 export type Payload = Uint8Array | string;
 
-/** A header of a record read back. */
+/** A header of a consumed record. */
 export interface RecordHeader {
+  /** Header key. */
   readonly key: string;
-  /** Undefined is null. */
+  /** Header value, or undefined if it is null. */
   readonly value: Uint8Array | undefined;
 }
 
-/** A header of a record to append. Keys may repeat. */
+/** A header of a record to produce. A record can have several headers with the same key. */
 export interface OutgoingHeader {
+  /** Header key. */
   readonly key: string;
-  /** Undefined is null. */
+  /** Header value. Undefined is sent as null. */
   readonly value?: Payload | null | undefined;
 }
 
-/** Headers to append: a list, or an object where each key comes once. */
+/** Headers of a record to produce: an object that maps keys to values, or an array if keys repeat. */
 export type OutgoingHeaders =
   | readonly OutgoingHeader[]
   | Readonly<Record<string, Payload | null | undefined>>;
 
-/** A record to append. */
+/** A record to produce. */
 export interface ProducerRecord {
-  /** Undefined is null. */
+  /** Record key. Undefined is sent as null. */
   readonly key?: Payload | null | undefined;
-  /** Undefined is null (a tombstone). */
+  /** Record value. Null or undefined produces a tombstone. */
   readonly value: Payload | null | undefined;
+  /** Record headers. Defaults to none. */
   readonly headers?: OutgoingHeaders | undefined;
-  /** Milliseconds since the Unix epoch. Default: now. */
+  /** Record timestamp in milliseconds since the Unix epoch. Defaults to the current time. */
   readonly timestampMs?: number | undefined;
 }
 
-/** A record read back. */
+/** A record read from a partition. */
 export interface ConsumedRecord {
+  /** Offset of the record in its partition. */
   readonly offset: number;
+  /** Record key, or undefined if it is null. */
   readonly key: Uint8Array | undefined;
+  /** Record value, or undefined for a tombstone. */
   readonly value: Uint8Array | undefined;
+  /** Record headers, in the order in which they were produced. */
   readonly headers: readonly RecordHeader[];
+  /** Record timestamp in milliseconds since the Unix epoch. */
   readonly timestampMs: number;
 }
 
-/** What the SDK hands out: a record, and its value in the forms that programs want. */
+/** A consumed record with methods that decode its value and headers. */
 export interface ReadableRecord extends ConsumedRecord {
-  /** The value as UTF-8; undefined for null. */
+  /** Returns the value decoded as UTF-8, or undefined if the value is null. */
   text(): string | undefined;
-  /** The value as JSON; undefined for null. @throws SyntaxError when it is none */
+  /**
+   * Returns the value parsed as JSON, or undefined if the value is null.
+   *
+   * @throws SyntaxError if the value is not valid JSON.
+   */
   json(): unknown;
-  /** The last header with this key as UTF-8; undefined for null, and where there is none. */
+  /**
+   * Returns the value of the last header with this key, decoded as UTF-8. Returns undefined if the header is
+   * missing or null.
+   */
   header(key: string): string | undefined;
 }
 
-/** How much must have happened before a produce is acknowledged: none, the leader's disk, a quorum. */
+/**
+ * Acknowledgment level of a produce request. The leader responds immediately (0), after its own fsync (1), or after
+ * a quorum of replicas has fsynced ('all').
+ */
 export type Acks = 0 | 1 | 'all';

@@ -1,7 +1,7 @@
-/** The SDK's public types of what can be set for a topic. */
+/** Public SDK types for topic configs. */
 import type { TopicInfo } from './types-base.js';
 
-/** All names, in the order in which brokers describe them. */
+/** Names of all topic configs, in the order in which brokers describe them. */
 export const TOPIC_CONFIG_NAMES = [
   'retention_bytes',
   'retention_ms',
@@ -17,49 +17,58 @@ export const TOPIC_CONFIG_NAMES = [
 ] as const;
 
 /**
- * What can be set for a topic. Names, units and defaults are Kafka's, with underscores for its points.
- * - `retention_bytes`: the oldest records of a partition are deleted while the rest still has as many bytes.
- *   -1 (default): never.
- * - `retention_ms`: records older than this, by their timestamp, are deleted. -1: never; default 604800000, 7 days.
- * - `segment_bytes`: size of one file of the log. 1 MiB to 2147483647, default 64 MiB.
- * - `max_message_bytes`: largest record batch that is accepted. 61 to 1048576, default 1048576.
- * - `min_insync_replicas`: replicas that must be in sync for a produce with acks 'all'. 1 to 7 and at most as many as the
- *   topic has, or it is refused; default 1.
- * - `offsets_retention_ms`: what a consumer group has committed in a partition is deleted once it has committed nothing
- *   there for this long. -1 (default): never. Longer than the topic is ever quiet, or groups that wait lose their place.
- * - `cleanup_policy`: 0 (default): records are deleted by the two retentions. 1, Kafka's `compact`: of the records with the same
- *   key the last one stays. 2: both.
- * - `delete_retention_ms`: a record without a value, which deletes its key, stays for this long after what it deletes is gone.
- *   Default 86400000, a day.
- * - `min_cleanable_dirty_percent`: a partition is looked through for records with later ones of the same key when so much of it is
- *   new. Default 50. Kafka: `min.cleanable.dirty.ratio`.
- * - `min_compaction_lag_ms`: younger records stay, whatever follows them. Default 0.
- * - `message_timestamp_type`: 0 (default): a record has the time that its producer gave it. 1, Kafka's `LogAppendTime`: that at
- *   which the leader appended it.
+ * Name of a topic config. Names follow Kafka's, with underscores in place of dots.
+ * - `retention_bytes`: size limit of a partition. The oldest records are deleted as long as at least this many
+ *   bytes remain. Defaults to -1 (no limit).
+ * - `retention_ms`: maximum age of a record, based on its timestamp. -1 means no limit. Defaults to 604800000 (7
+ *   days).
+ * - `segment_bytes`: size of a log segment, from 1 MiB to 2147483647. Defaults to 64 MiB.
+ * - `max_message_bytes`: maximum size of a record batch, from 61 to 1048576. Defaults to 1048576.
+ * - `min_insync_replicas`: minimum number of in-sync replicas for a produce request with acks 'all', from 1 to 7. A
+ *   value above the replication factor is rejected. Defaults to 1.
+ * - `offsets_retention_ms`: time after a consumer group's last commit to a partition at which its committed offset
+ *   expires. Defaults to -1 (never). Set it higher than the longest time for which the topic is idle, or waiting
+ *   groups lose their offsets.
+ * - `cleanup_policy`: 0 (`delete`, the default) applies the retention limits, 1 (`compact`) retains the latest
+ *   record for each key, and 2 does both.
+ * - `delete_retention_ms`: time for which a tombstone is retained after the records that it deletes have been
+ *   removed. Defaults to 86400000 (1 day).
+ * - `min_cleanable_dirty_percent`: percentage of a partition that must be uncompacted before the log cleaner
+ *   compacts it (Kafka: `min.cleanable.dirty.ratio`). Defaults to 50.
+ * - `min_compaction_lag_ms`: minimum age of a record before log compaction can remove it. Defaults to 0.
+ * - `message_timestamp_type`: 0 (`CreateTime`, the default) keeps the producer's timestamp, and 1 (`LogAppendTime`)
+ *   uses the time at which the leader appended the record.
  */
 export type TopicConfigName = (typeof TOPIC_CONFIG_NAMES)[number];
 
-/** Entries to set; the others keep what they have. */
+/** Topic config values by name. Omitted configs are left unchanged. */
 export type TopicConfig = Readonly<Partial<Record<TopicConfigName, number>>>;
 
+/** Effective value and source of one topic config. */
 export interface TopicConfigEntry {
-  /** A `TopicConfigName`, or one that this version does not know. */
+  /** Config name: a `TopicConfigName`, or a name that only newer brokers support. */
   readonly name: string;
-  /** In force. */
+  /** Effective value of the config. */
   readonly value: number;
-  /** Whether it was set for the topic. */
+  /**
+   * Source of the value: `TOPIC` for a topic override, or `DEFAULT`. `UNKNOWN` is a source that this SDK version
+   * does not recognize.
+   */
   readonly source: 'DEFAULT' | 'TOPIC' | 'UNKNOWN';
+  /** Unit of the value: "bytes", "ms", "replicas", "percent", or "policy" for an enumeration. */
   readonly unit: string;
 }
 
-/** A topic with all that can be set for it. */
+/** Partitions and configs of a topic. */
 export interface TopicDescription extends TopicInfo {
-  /** All entries, in a fixed order. */
+  /** All configs of the topic, including defaults, in a fixed order. */
   readonly config: readonly TopicConfigEntry[];
 }
 
-/** What of an alteration is to be set, and what given back to its default. */
+/** Changes to apply with `Admin.alterTopicConfig`. */
 export interface TopicConfigChange {
+  /** Configs to override, with their new values. */
   readonly set?: TopicConfig;
+  /** Configs to reset to their defaults. */
   readonly reset?: readonly TopicConfigName[];
 }

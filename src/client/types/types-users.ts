@@ -1,60 +1,94 @@
-/** The SDK's public types about users and what they may do. */
+/** Public SDK types for users, tokens and permissions. */
 
 import type { CallOptions } from './types-base.js';
 
 /**
- * - `read`, `write`: a topic. `manage`: create, change, delete, read and write it.
- * - `use`: a consumer group: commit its offsets, and be a member.
- * - `monitor`: see everything of the cluster but records. `admin`: everything.
- * - `unknown`: a right that this version does not know.
+ * Permission that can be granted to a user.
+ * - `read`: consume from a topic.
+ * - `write`: produce to a topic.
+ * - `manage`: create, alter, delete, read and write a topic.
+ * - `use`: join a consumer group and commit its offsets.
+ * - `monitor`: view all cluster state except records.
+ * - `admin`: perform any operation.
+ * - `unknown`: a permission that this SDK version does not recognize.
  */
 export type Right = 'read' | 'write' | 'manage' | 'use' | 'monitor' | 'admin' | 'unknown';
 
+/** A permission on a topic, a consumer group, a name prefix or the cluster (Kafka: ACL). */
 export interface Grant {
+  /** Permission that is granted. */
   readonly right: Right;
-  /** Of a topic or a consumer group; with `*` at its end every name that begins so. Left out for `monitor` and `admin`. */
+  /**
+   * Name of the topic or consumer group. A trailing `*` matches all names with that prefix. Omit it for `monitor`
+   * and `admin`.
+   */
   readonly name?: string | undefined;
 }
 
+/** Grants, tokens and quota of one user. */
 export interface UserDescription {
+  /** User name. */
   readonly user: string;
+  /** Permissions granted to the user. */
   readonly grants: readonly Grant[];
-  /** The oldest first. */
+  /** ID and creation time of each of the user's tokens, oldest first. */
   readonly tokens: readonly { readonly id: string; readonly createdMs: number }[];
-  /** See `addUser`; 0 for any number. */
+  /** Quota in bytes per second, or 0 for no limit. See `UserAdmin.addUser`. */
   readonly bytesPerSecond: number;
 }
 
+/** Result of `UserAdmin.listUsers`. */
 export interface UserList {
-  /** By name. */
+  /** All users, sorted by name. */
   readonly users: readonly UserDescription[];
-  /** False while everybody may do everything at some broker: it was started without `--admins`. */
+  /** Whether every broker enforces authorization. False if any broker was started without `--admins`. */
   readonly rightsHold: boolean;
 }
 
+/** Result of `UserAdmin.createToken`. */
 export interface NewToken {
-  /** By which it is revoked. */
+  /** Token ID, used to revoke the token. */
   readonly id: string;
-  /** The secret, which nobody can be told again; for `connect`. */
+  /** Secret to pass to `connect` as `token`. It cannot be retrieved again. */
   readonly token: string;
 }
 
-/** Users, their tokens and rights; for administrators. */
+/** Operations that manage users, tokens and grants. They require the `admin` permission. */
 export interface UserAdmin {
   /**
-   * Adds a user, without rights; one that is there stays. `anonymous` is whoever shows neither a token nor a certificate.
-   * Beyond `bytesPerSecond` of records at one broker it is slowed down, in writing and in reading alike: from 131072, or 0
-   * for any number, which is the default.
+   * Adds a user without any grants. If the user already exists, its grants and tokens are kept. The user
+   * `anonymous` represents clients that present neither a token nor a certificate.
+   *
+   * `bytesPerSecond` is the user's quota on each broker, applied separately to producing and consuming. A user who
+   * exceeds it is throttled. It must be at least 131072, or 0 for no limit, which is the default.
    */
   addUser(user: string, options?: CallOptions & { readonly bytesPerSecond?: number }): Promise<void>;
-  /** Removes a user with its tokens and grants. What it has open ends. @throws BellwetherError USER_NOT_FOUND */
+  /**
+   * Removes a user with its tokens and grants, and closes the user's open streams.
+   *
+   * @throws BellwetherError USER_NOT_FOUND
+   */
   removeUser(user: string, options?: CallOptions): Promise<void>;
+  /** Returns all users with their grants, token IDs and quotas. */
   listUsers(options?: CallOptions): Promise<UserList>;
-  /** Not sent again in doubt: after an outcome of UNKNOWN there may be one more. @throws BellwetherError USER_NOT_FOUND */
+  /**
+   * Creates an authentication token for a user. The request is not retried if its outcome is UNKNOWN, in which case
+   * the token may have been created.
+   *
+   * @throws BellwetherError USER_NOT_FOUND
+   */
   createToken(user: string, options?: CallOptions): Promise<NewToken>;
-  /** What the token has open ends. @throws BellwetherError USER_NOT_FOUND */
+  /**
+   * Revokes a token and closes the streams that were opened with it.
+   *
+   * @throws BellwetherError USER_NOT_FOUND
+   */
   revokeToken(user: string, id: string, options?: CallOptions): Promise<void>;
+  /** Adds grants to a user. This operation is idempotent. */
   grant(user: string, grants: readonly Grant[], options?: CallOptions): Promise<void>;
-  /** Takes grants away, each named as it was granted. What is open without a right to it ends. */
+  /**
+   * Removes grants from a user and closes streams that are no longer authorized. Each grant must be specified
+   * exactly as it was granted.
+   */
   revoke(user: string, grants: readonly Grant[], options?: CallOptions): Promise<void>;
 }

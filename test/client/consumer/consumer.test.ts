@@ -187,7 +187,7 @@ it('an aborted signal ends the iteration without an error', async () => {
 
 it.each([
   [{ partitions: [] }, 'partitions'],
-  [{ partitions: [ORDERS, ORDERS] }, 'twice'],
+  [{ partitions: [ORDERS, ORDERS] }, 'more than once'],
   [{ partitions: [{ ...ORDERS, from: 'committed' as const }] }, 'group'],
   [{ partitions: [ORDERS], autoCommitIntervalMs: 100 }, 'group'],
 ])('refuses %j', async (options, why) => {

@@ -84,7 +84,7 @@ it('members share a topic out, hand partitions over as they come and go, and rea
   await until(() => group.isSharedBy(3));
   await send('orders', 0, 100);
   await until(() => group.counts.size === 100);
-  expect((await rejection(client.admin.deleteGroup('of orders'))).message).toContain('has members');
+  expect((await rejection(client.admin.deleteGroup('of orders'))).message).toContain('has active members');
   await leave();
   await until(() => group.isSharedBy(2));
   await send('orders', 100, 200);

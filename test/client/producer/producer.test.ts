@@ -205,7 +205,7 @@ it('a record that never left tells what happened to those before it', async () =
   expect(errors[0]?.reason).toBe('DISK_FULL');
   // A few of the younger ones may still leave when the first is given up.
   const waited = errors.find(({ reason }) => reason === 'SEND_TIMEOUT');
-  expect(waited?.message).toContain('those before them failed with DISK_FULL: no room');
+  expect(waited?.message).toContain('earlier records failed with DISK_FULL: no room');
   expect([waited?.outcome, (waited?.cause as BellwetherError).reason]).toEqual(['NOT_APPLIED', 'DISK_FULL']);
 });
 
