@@ -1,6 +1,9 @@
-/** Where brokers are and what they are called, by default, by flag, or by the environment. */
+/**
+ * Default broker addresses, and parsing of the addresses, names and settings given in flags or environment
+ * variables.
+ */
 
-/** Where `bellwether up` and `npm start` listen and keep their data. */
+/** Default ports, broker count and data directory of the local cluster that `bellwether up` and `npm start` run. */
 export const LOCAL_CLUSTER = {
   host: '127.0.0.1',
   clientPort: 7001,
@@ -11,7 +14,10 @@ export const LOCAL_CLUSTER = {
   data: '.bellwether',
 } as const;
 
-/** Every broker of that cluster: whichever is gone, the others answer. HOST:PORT, separated by commas. */
+/**
+ * Default bootstrap list, as comma-separated HOST:PORT. Includes every local broker, so that any one of them can be
+ * down.
+ */
 export const DEFAULT_BOOTSTRAP = Array.from(
   { length: LOCAL_CLUSTER.brokers },
   (_, i) => `${LOCAL_CLUSTER.host}:${String(LOCAL_CLUSTER.clientPort + i)}`,
@@ -21,12 +27,15 @@ export const DEFAULT_CLUSTER_NAME = 'bellwether';
 const PORT_MAX = 65_535;
 
 const BROKER_NAME = /^[A-Za-z0-9._-]{1,64}$/;
-/** The user who shows neither a token nor a certificate. Without rights until somebody grants it some. */
+/** User name of unauthenticated clients. This user has no permissions unless they are granted explicitly. */
 export const ANONYMOUS = 'anonymous';
 const HOST_NAME = /^[A-Za-z0-9._-]{1,253}$/;
 const USER_NAME = /^[A-Za-z0-9._@-]{1,64}$/;
 
-/** Brokers to ask first: the flag, else BELLWETHER_BOOTSTRAP, else the local cluster. */
+/**
+ * Returns the bootstrap addresses from the flag, BELLWETHER_BOOTSTRAP or the local cluster defaults, in that order
+ * of precedence.
+ */
 export function bootstrapBrokers(
   flag: string | undefined,
   environment: Readonly<Record<string, string | undefined>> = process.env,
@@ -38,52 +47,52 @@ export function bootstrapBrokers(
 const LOG_LEVELS = ['debug', 'info', 'warn', 'error', 'silent'] as const;
 type LogLevel = (typeof LOG_LEVELS)[number];
 
-/** Least level that is logged on stderr: BELLWETHER_LOG, else "info". */
+/** Returns the minimum level to log to stderr, from BELLWETHER_LOG. Defaults to "info". */
 export function logLevel(environment: Readonly<Record<string, string | undefined>> = process.env): LogLevel {
   const level = environment['BELLWETHER_LOG'];
   return LOG_LEVELS.find((known) => known === level) ?? 'info';
 }
 
-/** Says what is wrong with a HOST:PORT; undefined when nothing is. */
+/** Validates a HOST:PORT address. Returns an error message, or undefined if the address is valid. */
 export function addressProblem(value: string): string | undefined {
   const at = value.lastIndexOf(':');
   const host = value.slice(0, Math.max(0, at));
-  if (!/^([^\s:/[\]]+|\[[0-9a-fA-F:.]+\])$/.test(host)) return `"${value}" is not of the form HOST:PORT`;
+  if (!/^([^\s:/[\]]+|\[[0-9a-fA-F:.]+\])$/.test(host)) return `"${value}" is not a valid HOST:PORT address`;
   const port = value.slice(at + 1);
   const number = Number(port);
   if (!/^\d{1,5}$/.test(port) || number > PORT_MAX) {
-    return `"${value}" has no port from 0 to ${String(PORT_MAX)}`;
+    return `"${value}" must have a port from 0 to ${String(PORT_MAX)}`;
   }
   return undefined;
 }
 
-/** True for a HOST:PORT that only this machine reaches. */
+/** Returns whether the host of a HOST:PORT address is a loopback host. */
 export function isLoopback(address: string): boolean {
   return /^(localhost|127(\.\d{1,3}){3}|\[::1\])$/.test(splitAddress(address).host);
 }
 
-/** True for a text that may name a broker. */
+/** Returns whether `value` is a valid broker ID. */
 export function isBrokerName(value: string): boolean {
   return BROKER_NAME.test(value);
 }
 
-/** True for a text that may name a host. */
+/** Returns whether `value` is a valid host name. */
 export function isHostName(value: string): boolean {
   return HOST_NAME.test(value);
 }
 
-/** True for a text that may name a user. */
+/** Returns whether `value` is a valid user name. */
 export function isUserName(value: string): boolean {
   return USER_NAME.test(value);
 }
 
-/** The two halves of a HOST:PORT that was checked. */
+/** Splits a validated HOST:PORT address into host and port. */
 export function splitAddress(value: string): { readonly host: string; readonly port: number } {
   const at = value.lastIndexOf(':');
   return { host: value.slice(0, at), port: Number(value.slice(at + 1)) };
 }
 
-/** HOST:PORT as node:net takes it: an IPv6 host without its brackets. */
+/** Converts HOST:PORT to node:net options, removing the brackets from an IPv6 host. */
 export function socketAddress(address: string): { readonly host: string; readonly port: number } {
   const { host, port } = splitAddress(address);
   return { host: host.replace(/^\[|\]$/g, ''), port };

@@ -1,6 +1,6 @@
 /**
- * CRC-32C (Castagnoli), the checksum of Kafka's record batches. Pure: what may be put in place of the tables computes the
- * same, and is checked for that.
+ * CRC-32C (Castagnoli), the checksum of Kafka record batches. The default implementation uses lookup tables. A
+ * faster one can be installed with `setCrc32cImplementation`.
  */
 import { invariant } from './invariant.js';
 
@@ -11,31 +11,37 @@ const BYTE_VALUES = 256;
 const SLICES = 8;
 
 /**
- * Entry `256 * k + byte` is what `byte` adds to the checksum with k more bytes after it: the tables of
- * "slicing-by-8" (Kounavis and Berry, "A Systematic Approach to Building High Performance, Software-based,
- * CRC Generators", ISCC 2005), which take eight bytes a step.
+ * Lookup tables for the slicing-by-8 algorithm, which processes eight bytes per step (Kounavis and Berry, "A
+ * Systematic Approach to Building High Performance, Software-based, CRC Generators", ISCC 2005). Entry `256 * k +
+ * byte` is the contribution of `byte` to the checksum when k more bytes follow it.
  */
 const TABLE = makeTable();
 
-/** Fewer bytes take the tables less time than a call out of JavaScript takes. */
+/**
+ * Minimum input size for the native implementation. For smaller inputs, the call overhead exceeds the cost of the
+ * table lookups.
+ */
 const CALL_BYTES_MIN = 256;
 
-/** The check value of the CRC catalogue: what "123456789" comes to. */
+/** Standard test input from the CRC catalogue. Its checksum is `CHECK_VALUE`. */
 const CHECKED_TEXT = Uint8Array.from('123456789', (digit) => digit.charCodeAt(0));
 const CHECK_VALUE = 0xe3069283;
 
 let computeFast: ((bytes: Uint8Array) => number) | undefined;
 
-/** From now on `compute` does what is long. Undefined for the tables. */
+/**
+ * Verifies `compute` against the standard check value and uses it for large inputs. Pass undefined to use only the
+ * lookup tables.
+ */
 export function computeCrc32cBy(compute: ((bytes: Uint8Array) => number) | undefined): void {
   const isRight = compute === undefined || compute(CHECKED_TEXT) === CHECK_VALUE;
-  invariant(isRight, 'what computes CRC-32C gives its check value');
+  invariant(isRight, 'a CRC-32C implementation must return the standard check value');
   computeFast = compute;
 }
 
 /**
- * CRC-32C of `bytes` from `start` (inclusive) to `end` (exclusive), as an unsigned 32-bit number.
- * By default of all of them.
+ * Returns the CRC-32C of `bytes` from `start` (inclusive) to `end` (exclusive) as an unsigned 32-bit integer. The
+ * range defaults to the whole array.
  */
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length): number {
   if (computeFast !== undefined && end - start >= CALL_BYTES_MIN) {
@@ -48,7 +54,7 @@ function computeByTables(bytes: Uint8Array, start: number, end: number): number 
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let crc = -1;
   let position = start;
-  // `?? 0` is for the compiler only: no index can leave the table.
+  // `?? 0` only satisfies the type checker. Every index is within the table.
   for (; position + SLICES <= end; position += SLICES) {
     const low = crc ^ view.getInt32(position, true);
     const high = view.getInt32(position + 4, true);

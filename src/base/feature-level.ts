@@ -1,16 +1,19 @@
 /**
- * Feature levels: which forms a release can read and write, on disk, in logs and between brokers.
+ * Feature levels, which version the storage, log and inter-broker formats (Kafka: `metadata.version`).
  *
- * A cluster has one level in force, kept in its metadata. It rises once every broker knows the next one
- * (broker/feature-levels.ts), and only then does anybody write or send a form of that level. So brokers of two
- * neighbouring releases work together, and one may go back until the level has risen.
+ * The cluster metadata stores the active feature level. The level is raised only after every broker supports the
+ * next one (broker/feature-levels.ts), and brokers do not write or send a new format before then. Brokers of two
+ * consecutive releases can therefore run together, and a broker can be downgraded until the level is raised.
  */
 
-/** Level of the first release, which does not say that it has one. */
+/** Feature level of the first release. Assumed for brokers that do not report a level. */
 export const FEATURE_LEVEL_FIRST = 1;
 
-/** The first release does not say either which one it is. */
+/** Version of the first release. Assumed for brokers that do not report a version. */
 export const VERSION_FIRST = '0.1.0';
 
-/** Highest level that this release knows; it knows all below it. A release with a new form has the next one. */
+/**
+ * Highest feature level that this release supports. All lower levels are also supported. Increment it when a
+ * release adds a format.
+ */
 export const FEATURE_LEVEL = 2;

@@ -1,6 +1,9 @@
-/** Owns calls for many items with few of them at once. */
+/** Runs asynchronous calls with bounded concurrency. */
 
-/** Runs `call` for every item, at most `atOnceMax` together. Results in the order of the items. */
+/**
+ * Runs `call` for each item, in batches of at most `concurrencyMax` concurrent calls. Returns the results in item
+ * order.
+ */
 export async function inTurns<Item, Result>(
   items: readonly Item[],
   atOnceMax: number,

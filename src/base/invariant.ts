@@ -1,18 +1,18 @@
-/** Assertions that stay on in production. Pure. */
+/** Assertions that remain enabled in production. */
 
-/** A broken invariant: a defect, never an operating error. */
+/** Thrown when an invariant is violated. Always indicates a bug and never an operational failure. */
 export class InvariantError extends Error {
   constructor(message: string, facts: Readonly<Record<string, unknown>> | undefined) {
     super(
       facts === undefined
-        ? `invariant broken: ${message}`
-        : `invariant broken: ${message} ${JSON.stringify(facts)}`,
+        ? `invariant violated: ${message}`
+        : `invariant violated: ${message} ${JSON.stringify(facts)}`,
     );
     this.name = 'InvariantError';
   }
 }
 
-/** Throws unless `condition` holds. `facts` are printed with the message. */
+/** Throws `InvariantError` if `condition` is false. `details` are appended to the message as JSON. */
 export function invariant(
   condition: boolean,
   message: string,
@@ -21,7 +21,7 @@ export function invariant(
   if (!condition) throw new InvariantError(message, facts);
 }
 
-/** Marks code that the types say cannot run. */
+/** Asserts that a code path is unreachable, for example the default case of an exhaustive switch. */
 export function unreachable(value: never): never {
   throw new InvariantError('unreachable', { value });
 }

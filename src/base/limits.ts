@@ -1,47 +1,51 @@
 /**
- * What Bellwether takes at most: each number once, for brokers, the SDK and the command line. Pure.
+ * Limits shared by the broker, the SDK and the CLI.
  *
- * The paces and inner bounds of a broker are in broker/limits.ts, the settings of a topic in cluster/topic-config.ts.
+ * Internal broker intervals and limits are in broker/limits.ts. Topic configs are in cluster/topic-config.ts.
  */
 
 export const INT32_MAX = 2_147_483_647;
 
 /**
- * Brokers of a cluster, and so replicas of a partition. Every broker votes on the cluster metadata, keeps a link to every
- * other one, and hears of every partition.
+ * Maximum number of brokers in a cluster, and therefore of replicas per partition. The limit is low because every
+ * broker is a voter in the metadata group, connects to every other broker, and receives updates for every
+ * partition.
  */
 export const BROKERS_MAX = 7;
 
-/** Partitions of a topic. */
+/** Maximum number of partitions per topic. */
 export const PARTITIONS_MAX = 10_000;
 
-/** As in Kafka. */
+/** Maximum length of a topic name. Kafka has the same limit. */
 export const TOPIC_NAME_CHARACTERS_MAX = 249;
 
-/** Of a consumer group, and of a broker as others name it. */
+/** Maximum length of a consumer group ID, or of a broker ID in a request. */
 export const NAME_CHARACTERS_MAX = 249;
 
-/** One record batch, as a client may send it. */
+/** Maximum size of a record batch that a client can produce. */
 export const BATCH_BYTES_MAX = 1_048_576;
-/** More than these bytes can hold, but for compressed ones. */
+/** Maximum number of records per batch. Only a compressed batch can reach this limit within `BATCH_BYTES_MAX`. */
 export const BATCH_RECORDS_MAX = 2 ** 19;
 
-/** Records that the SDK puts into one batch, and that a request may list one by one. */
+/** Maximum number of records in a batch built by the SDK, or in a request that lists records individually. */
 export const LISTED_RECORDS_MAX = 10_000;
 
-/** Records that one fetch returns. */
+/** Maximum number of records returned by one fetch. */
 export const FETCH_RECORDS_MAX = 10_000;
 
-/** Longest time for which a failover may block writes. */
+/** Upper limit on the time for which a failover may block writes. */
 export const BLOCK_MS_MAX = 10_000;
 
-/** Longest time for which the leader balance may leave a broker alone. */
+/** Upper limit on the cool-down before leader balancing moves leadership back to a broker. */
 export const COOL_DOWN_MS_MAX = 3_600_000;
 
-/** Users of a cluster, and what each may have: every broker keeps all of them in memory. */
+/**
+ * Maximum number of users in a cluster. Users and their grants are limited because every broker holds them in
+ * memory.
+ */
 export const USERS_MAX = 1_000;
 export const GRANTS_MAX = 100;
-/** Two are enough to change one for another while programs run. */
+/** Maximum number of tokens per user. Two are enough to rotate a token without downtime. */
 export const TOKENS_MAX = 8;
-/** The least that a user may be slowed down to: the largest batch takes 8 s then. */
+/** Lowest quota that can be set for a user. At this rate, a maximum-size batch takes 8 s. */
 export const BYTES_PER_SECOND_MIN = BATCH_BYTES_MAX / 8;

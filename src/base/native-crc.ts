@@ -1,13 +1,13 @@
 /**
- * Checksums by the processor's own instructions, from a package with binaries for many platforms: about three times as fast
- * as what there is without. It is optional, and does not know every platform.
+ * Loads `@node-rs/crc32`, which computes checksums with CPU instructions and is about three times as fast as the
+ * fallback. The package is an optional dependency, because its prebuilt binaries do not cover every platform.
  */
 import { createRequire } from 'node:module';
 import type * as Native from '@node-rs/crc32';
 
 let native: typeof Native | false | undefined;
 
-/** The package, or undefined without it. Looks for it once in a process. */
+/** Returns the native CRC module, or undefined if it is unavailable. Tries to load it only once per process. */
 export function nativeCrc(): typeof Native | undefined {
   native ??= loaded() ?? false;
   return native === false ? undefined : native;

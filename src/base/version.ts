@@ -1,7 +1,10 @@
-/** The release that this is. */
+/** The version of this Bellwether release. */
 import { readFileSync } from 'node:fs';
 
-/** As package.json has it, which lies in the same place in a clone and in an installed package. */
+/**
+ * Returns the version from package.json, which has the same relative path in a Git checkout and in an installed
+ * package.
+ */
 export function packageVersion(): string {
   const root = import.meta.url.endsWith('.ts') ? '../../' : '../../../';
   const text = readFileSync(new URL(`${root}package.json`, import.meta.url), 'utf8');

@@ -1,13 +1,13 @@
-/** The numbers by which Kafka's clients know the brokers. Pure. */
+/** Maps broker IDs, which are strings, to the numeric node IDs that Kafka clients require. */
 
 import type { BrokerId } from '../raft/types.js';
 
-/** Digits at the end of a name that may be a number. */
+/** Matches the trailing digits of a broker ID that can serve as its node ID. */
 const ENDING_DIGITS = /[1-9]\d{0,5}$/;
 
 export class BrokerNumbers {
   readonly #of = new Map<BrokerId, number>();
-  /** Above every number that was ever given. */
+  /** One more than the highest node ID ever assigned. */
   #next = 1;
 
   get isEmpty(): boolean {
@@ -18,7 +18,10 @@ export class BrokerNumbers {
     return this.#of.get(id);
   }
 
-  /** A broker whose name ends with a number gets it, unless another one has it: n2 is 2. */
+  /**
+   * Assigns a node ID. Uses the trailing number of the broker ID if it is free (n2 gets 2), and otherwise the next
+   * unused number.
+   */
   add(id: BrokerId): void {
     if (this.#of.has(id)) return;
     const own = Number(ENDING_DIGITS.exec(id)?.[0] ?? 0);

@@ -1,6 +1,6 @@
 /**
- * Commands about topics and where their replicas are: create, delete, reassign, cancel, and what the leaders
- * report. Pure.
+ * Applies the metadata commands for topics and replica assignments: topic creation and deletion, partition
+ * reassignment, and membership reports from partition leaders.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -15,12 +15,14 @@ import { altered } from './topic-config.js';
 export function createTopic(tables: ClusterTables, command: CreateTopic): Verdict {
   const { topic, replicationFactor, assignments, config = {} } = command;
   if (tables.topics.has(topic)) {
-    return refused('TOPIC_ALREADY_EXISTS', `topic ${topic} exists`, { topic });
+    return refused('TOPIC_ALREADY_EXISTS', `topic ${topic} already exists`, { topic });
   }
   const refusal = refuseInactive(tables, topic, assignments);
   if (refusal !== undefined) return refusal;
   const partitions = assignments.map((replicas, partition) => {
-    invariant(replicas.length === replicationFactor, 'every partition has its replicas', { partition });
+    invariant(replicas.length === replicationFactor, 'every partition must have replicationFactor replicas', {
+      partition,
+    });
     return newPartition(tables, topic, partition, replicas);
   });
   const created = { topic, replicationFactor, config: altered({}, config, []), partitions };
@@ -28,13 +30,16 @@ export function createTopic(tables: ClusterTables, command: CreateTopic): Verdic
   return accepted({ kind: 'topicCreated', topic: created });
 }
 
-/** The topic must have as many partitions as when the new ones were placed. */
+/**
+ * Adds partitions to a topic. Rejects the command if the partition count changed after the new replicas were
+ * placed.
+ */
 export function addPartitions(tables: ClusterTables, command: AddPartitions): Verdict {
   const { topic: name, before, assignments } = command;
   const topic = tables.topics.get(name);
   if (topic === undefined) return unknownPartition(name, before);
   if (topic.partitions.length !== before) {
-    const message = `topic ${name} has ${topic.partitions.length} partitions by now, not ${before}: ask again`;
+    const message = `topic ${name} now has ${topic.partitions.length} partitions instead of ${before}; retry the request`;
     return refused('REASSIGNMENT_REFUSED', message, { topic: name });
   }
   const refusal = refuseInactive(tables, name, assignments);
@@ -54,7 +59,7 @@ function refuseInactive(
   if (wrong === undefined) return undefined;
   return refused(
     'REASSIGNMENT_REFUSED',
-    `broker ${wrong} has ceased to be active since the replicas of ${topic} were placed; create it again`,
+    `broker ${wrong} became inactive after the replicas of ${topic} were assigned; retry the request`,
     { topic, broker: wrong },
   );
 }
@@ -73,13 +78,13 @@ function newPartition(
 export function deleteTopic(tables: ClusterTables, name: string): Verdict {
   const topic = tables.topics.get(name);
   if (topic === undefined) {
-    return refused('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${name}`, { topic: name });
+    return refused('UNKNOWN_TOPIC_OR_PARTITION', `topic ${name} does not exist`, { topic: name });
   }
   tables.deleteTopic(topic);
   return accepted({ kind: 'topicDeleted', topic }, ...tables.settleBrokers());
 }
 
-/** Says where the replicas of a partition belong from now on; a later command takes the place of an earlier. */
+/** Sets the target replicas of a partition, replacing any reassignment in progress. */
 export function reassignPartition(tables: ClusterTables, command: ReassignPartition): Verdict {
   const { topic, partition, replicas } = command;
   const known = tables.topics.get(topic)?.partitions[partition];
@@ -87,8 +92,9 @@ export function reassignPartition(tables: ClusterTables, command: ReassignPartit
   const wrong = replicas.find((id) => !mayHold(tables, known, id));
   if (wrong !== undefined) {
     const status = tables.brokers.get(wrong)?.status;
-    const why = status === undefined ? `the cluster has no broker ${wrong}` : `broker ${wrong} is ${status}`;
-    return refused('REASSIGNMENT_REFUSED', `${why}: it cannot take a replica of ${nameOf(known)}`, {
+    const why =
+      status === undefined ? `broker ${wrong} is not in the cluster` : `broker ${wrong} is ${status}`;
+    return refused('REASSIGNMENT_REFUSED', `cannot assign a replica of ${nameOf(known)}: ${why}`, {
       topic,
       partition: String(partition),
       broker: wrong,
@@ -96,17 +102,21 @@ export function reassignPartition(tables: ClusterTables, command: ReassignPartit
     });
   }
   if (replicas.length === 0 || new Set(replicas).size < replicas.length) {
-    return refused('REASSIGNMENT_REFUSED', 'the replicas must be at least one broker, none of them twice', {
-      topic,
-      partition: String(partition),
-      replicas: replicas.join(),
-    });
+    return refused(
+      'REASSIGNMENT_REFUSED',
+      'the replica list must contain at least one broker and no duplicates',
+      {
+        topic,
+        partition: String(partition),
+        replicas: replicas.join(),
+      },
+    );
   }
   if (sameOrder(placeOf(known), replicas)) return accepted();
   return moved(tables, { ...known, target: replicas });
 }
 
-/** Moves the replicas back to where they were before the reassignment. */
+/** Cancels a reassignment by making the original replicas the target. */
 export function cancelReassignment(tables: ClusterTables, topic: string, partition: number): Verdict {
   const known = tables.topics.get(topic)?.partitions[partition];
   if (known === undefined) return unknownPartition(topic, partition);
@@ -119,7 +129,10 @@ export function cancelReassignment(tables: ClusterTables, topic: string, partiti
   return moved(tables, { ...known, target: known.replicas });
 }
 
-/** Takes in what the leader of a partition has committed. Old news, and news of a deleted group, say nothing. */
+/**
+ * Records a membership that a partition's Raft group has committed. Ignores stale reports and reports for deleted
+ * groups.
+ */
 export function membershipChanged(tables: ClusterTables, command: MembershipChanged): Verdict {
   const { group, index, voters, learners } = command;
   const known = tables.assignment(group);
@@ -127,7 +140,7 @@ export function membershipChanged(tables: ClusterTables, command: MembershipChan
   return moved(tables, { ...known, membership: { index, voters, learners } });
 }
 
-/** Takes in what group 0 itself has committed. */
+/** Records a membership that the metadata group has committed. */
 export function clusterMembershipCommitted(
   tables: ClusterTables,
   index: LogIndex,
@@ -139,7 +152,10 @@ export function clusterMembershipCommitted(
   return accepted({ kind: 'clusterMembershipChanged', membership }, ...tables.settleBrokers());
 }
 
-/** Stores an assignment whose target or members changed; a target that is reached ends the reassignment. */
+/**
+ * Stores an assignment whose target or membership changed. Completes the reassignment if the membership matches the
+ * target.
+ */
 function moved(tables: ClusterTables, assignment: PartitionAssignment): Verdict {
   const { target } = assignment;
   const reached = target !== undefined && isInPlace(assignment);
@@ -148,7 +164,10 @@ function moved(tables: ClusterTables, assignment: PartitionAssignment): Verdict 
   return accepted(change, ...tables.settleBrokers());
 }
 
-/** True for a broker that may be given a replica, or keep the one that it has while its disk is replaced. */
+/**
+ * Returns whether a broker can be a reassignment target. A joining or replacing broker qualifies only if it is
+ * already a replica.
+ */
 function mayHold(tables: ClusterTables, { replicas }: PartitionAssignment, id: BrokerId): boolean {
   const status = tables.brokers.get(id)?.status;
   if (status === 'REPLACING' || status === 'JOINING') return replicas.includes(id);
@@ -160,7 +179,7 @@ function sameOrder(a: readonly BrokerId[], b: readonly BrokerId[]): boolean {
 }
 
 function unknownPartition(topic: string, partition: number): Verdict {
-  return refused('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${topic}/${String(partition)}`, {
+  return refused('UNKNOWN_TOPIC_OR_PARTITION', `partition ${topic}/${String(partition)} does not exist`, {
     topic,
     partition: String(partition),
   });

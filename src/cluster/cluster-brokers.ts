@@ -1,8 +1,9 @@
 /**
- * Commands about brokers: register, add, remove, replace. Pure.
+ * Applies the metadata commands that register, add, remove and replace brokers.
  *
- * A broker is its disk: one that comes back with another disk has forgotten its votes and what it
- * acknowledged (B5, B34), so it is taken back only after every group has let the old one go.
+ * A broker's identity is tied to its data directory (its incarnation). A broker that restarts with a new disk has
+ * lost its votes and acknowledged entries (B5, B34), so it can rejoin only after every Raft group has removed the
+ * old incarnation.
  */
 
 import { quorumSize } from '../raft/quorum.js';
@@ -25,7 +26,7 @@ export function registerBroker(tables: ClusterTables, command: RegisterBroker): 
     return accepted(tables.putBroker({ ...entry, status: 'ACTIVE' }), ...voters);
   }
   if (known.incarnation === incarnation) {
-    // Each start registers anew; what is the same must not look like a change.
+    // A broker registers on every start. An identical registration must not be reported as a change.
     const isSame = known.address === address && known.peerAddress === peerAddress && known.rack === rack;
     return isSame ? accepted() : accepted(tables.putBroker({ ...entry, status: known.status }));
   }
@@ -40,7 +41,10 @@ export function registerBroker(tables: ClusterTables, command: RegisterBroker): 
   });
 }
 
-/** True for one that is neither added nor one of those that the cluster was started with: it may have been removed. */
+/**
+ * Returns whether the metadata group has a committed membership that excludes the broker. Such a broker was never
+ * added or has been removed.
+ */
 function isStranger(
   { clusterMembership: { index, voters, learners } }: ClusterTables,
   id: BrokerId,
@@ -48,7 +52,7 @@ function isStranger(
   return index > 0 && !voters.includes(id) && !learners.includes(id);
 }
 
-/** A broker that registers without being added is one that the cluster was started with: it votes in group 0. */
+/** Records an initial broker, which registers without being added, as a voter of the metadata group. */
 function enterInFirstMembership(tables: ClusterTables, id: BrokerId): ClusterChange[] {
   const { clusterMembership } = tables;
   if (clusterMembership.index > 0) return [];
@@ -58,28 +62,32 @@ function enterInFirstMembership(tables: ClusterTables, id: BrokerId): ClusterCha
 }
 
 function mismatchText({ id, status }: BrokerRegistration): string {
-  const text = `broker ${id} is registered with another disk`;
+  const text = `broker ${id} is registered with a different data directory`;
   if (status === 'REPLACING') {
-    return `${text}, which is being taken out of its groups; start it again once "bellwether broker list" shows it as JOINING`;
+    return `${text}, which is still being removed from its Raft groups; restart the broker after "bellwether broker list" shows it as JOINING`;
   }
-  return `${text}; start it with that data folder, or, when that disk is lost, run "bellwether broker replace ${id}" and then start it with an empty one`;
+  return `${text}; start it with the original directory or, if that disk is lost, run "bellwether broker replace ${id}" and start it with an empty directory`;
 }
 
 export function addBroker(tables: ClusterTables, { id, peerAddress }: AddBroker): Verdict {
   const known = tables.brokers.get(id);
   if (known !== undefined) {
     if (known.status === 'JOINING' && known.peerAddress === peerAddress) return accepted();
-    return refused('BROKER_ALREADY_EXISTS', `broker ${id} is in the cluster, with status ${known.status}`, {
-      broker: id,
-      status: known.status,
-      peer_address: known.peerAddress,
-    });
+    return refused(
+      'BROKER_ALREADY_EXISTS',
+      `broker ${id} is already in the cluster, with status ${known.status}`,
+      {
+        broker: id,
+        status: known.status,
+        peer_address: known.peerAddress,
+      },
+    );
   }
   const holder = [...tables.brokers.values()].find(
     (each) => each.peerAddress === peerAddress || each.address === peerAddress,
   );
   if (holder !== undefined) {
-    const text = `${peerAddress} is an address of broker ${holder.id}; name the --peer-listen address of ${id}`;
+    const text = `address ${peerAddress} is already used by broker ${holder.id}; specify the --peer-listen address of ${id}`;
     return refused('BROKER_CHANGE_REFUSED', text, {
       broker: id,
       peer_address: peerAddress,
@@ -89,7 +97,7 @@ export function addBroker(tables: ClusterTables, { id, peerAddress }: AddBroker)
   if (tables.brokers.size >= BROKERS_MAX) {
     return refused(
       'BROKER_CHANGE_REFUSED',
-      `a cluster has at most ${String(BROKERS_MAX)} brokers; remove one`,
+      `a cluster can have at most ${String(BROKERS_MAX)} brokers; remove a broker first`,
       {
         broker: id,
         brokers: String(tables.brokers.size),
@@ -102,37 +110,45 @@ export function addBroker(tables: ClusterTables, { id, peerAddress }: AddBroker)
   return accepted(entered, ...tables.settleBrokers());
 }
 
-/** Marks a broker as leaving; whoever submits this reassigns its partitions first. */
+/** Marks a broker as `REMOVING`. The caller must reassign the broker's partitions first. */
 export function removeBroker(tables: ClusterTables, id: BrokerId): Verdict {
   const known = tables.brokers.get(id);
   if (known === undefined) return unknownBroker(id);
   if (known.status === 'REMOVING') return accepted();
   const others = [...tables.brokers.values()].filter((each) => each.status === 'ACTIVE' && each.id !== id);
   if (known.status === 'ACTIVE' && others.length === 0) {
-    return refused('BROKER_CHANGE_REFUSED', `broker ${id} is the last active one; add another first`, {
-      broker: id,
-    });
+    return refused(
+      'BROKER_CHANGE_REFUSED',
+      `broker ${id} is the last active broker; add another broker first`,
+      {
+        broker: id,
+      },
+    );
   }
   const marked = tables.putBroker({ ...known, status: 'REMOVING' });
   return accepted(marked, ...tables.settleBrokers());
 }
 
-/** Declares the disk of a broker lost. */
+/** Marks a broker as `REPLACING` because its disk was lost. */
 export function replaceBroker(tables: ClusterTables, id: BrokerId): Verdict {
   const known = tables.brokers.get(id);
   if (known === undefined) return unknownBroker(id);
   if (known.status === 'REPLACING' || known.status === 'JOINING') return accepted();
   if (known.status === 'REMOVING') {
-    return refused('BROKER_CHANGE_REFUSED', `broker ${id} is being removed, which needs no disk of its own`, {
-      broker: id,
-      status: known.status,
-    });
+    return refused(
+      'BROKER_CHANGE_REFUSED',
+      `broker ${id} is being removed and does not need to be replaced`,
+      {
+        broker: id,
+        status: known.status,
+      },
+    );
   }
   const blocked = groupWithoutQuorum(tables, id);
   if (blocked !== undefined) {
     return refused(
       'BROKER_CHANGE_REFUSED',
-      `without ${id}, ${blocked} has no quorum that could take it out of its members: it would wait for ever; bring the data folder of ${id} back`,
+      `cannot replace broker ${id}: without it, ${blocked} has no quorum to commit the membership change; restore the data directory of ${id}`,
       { broker: id, group: blocked },
     );
   }
@@ -140,7 +156,10 @@ export function replaceBroker(tables: ClusterTables, id: BrokerId): Verdict {
   return accepted(marked, ...tables.settleBrokers());
 }
 
-/** Names a group whose voters on brokers with a disk are no majority without `lost`. */
+/**
+ * Returns the name of a Raft group that has no quorum without `lost` and the other brokers that lack a disk, or
+ * undefined if there is none.
+ */
 function groupWithoutQuorum(tables: ClusterTables, lost: BrokerId): string | undefined {
   const isLeft = (id: BrokerId): boolean =>
     id !== lost &&
@@ -154,5 +173,5 @@ function groupWithoutQuorum(tables: ClusterTables, lost: BrokerId): string | und
 }
 
 function unknownBroker(id: BrokerId): Verdict {
-  return refused('BROKER_NOT_FOUND', `the cluster has no broker ${id}`, { broker: id });
+  return refused('BROKER_NOT_FOUND', `broker ${id} is not in the cluster`, { broker: id });
 }

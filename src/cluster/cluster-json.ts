@@ -1,4 +1,4 @@
-/** The whole cluster metadata as plain data, for snapshots of group 0. Pure. */
+/** Converts the cluster metadata to and from JSON for snapshots of the metadata group. */
 
 import { BrokerNumbers, type BrokerNumbersJson } from './broker-numbers.js';
 import { FEATURE_LEVEL_FIRST } from '../base/feature-level.js';
@@ -17,43 +17,43 @@ import { historyFromJson, historyToJson, type LeadershipHistoryJson } from './le
 import { isTopicOverrides, type TopicOverrides } from './topic-config.js';
 import { isGrant, isTokenRecord, type User } from './users.js';
 
-/** Another number is another layout. */
+/** Version of the JSON format. Increment it when the layout changes. */
 export const CLUSTER_JSON_VERSION = 1;
 
-/** Without functions and `undefined`, so that JSON keeps all of it. Lists are in the order of the tables. */
+/** JSON representation of the cluster metadata. Arrays preserve the insertion order of `ClusterTables`. */
 export interface ClusterStateJson {
   readonly version: typeof CLUSTER_JSON_VERSION;
   readonly clusterId: string;
-  /** Left out at the first one, as the first release does. */
+  /** Omitted at feature level 1, to match the format of the first release. */
   readonly featureLevel?: number;
   readonly nextGroup: number;
-  /** Left out while there is none. */
+  /** Omitted until the feature level enables initial leaders. */
   readonly firstFoundedGroup?: number;
   readonly nextProducerId: number;
   readonly clusterMembership: ReportedMembership;
   readonly brokers: readonly BrokerRegistration[];
-  /** Left out while there are none. */
+  /** Omitted if no Kafka node IDs have been assigned. */
   readonly brokerNumbers?: BrokerNumbersJson;
   readonly topics: readonly TopicJson[];
   readonly leadership: LeadershipHistoryJson;
-  /** Left out while there are none. */
+  /** Omitted if there are no users. */
   readonly users?: readonly User[];
 }
 
 interface TopicJson {
   readonly topic: string;
   readonly replicationFactor: number;
-  /** Left out while nothing was set. */
+  /** Omitted if the topic has no config overrides. */
   readonly config?: TopicOverrides;
   readonly partitions: readonly PartitionJson[];
 }
 
-/** A partition without what its place says: topic and number. */
+/** JSON representation of a partition. Its position in the topic's array gives the topic and partition number. */
 interface PartitionJson {
   readonly group: number;
   readonly initial: readonly BrokerId[];
   readonly replicas: readonly BrokerId[];
-  /** Null for none. */
+  /** Target replicas, or null if no reassignment is in progress. */
   readonly target: readonly BrokerId[] | null;
   readonly membership: ReportedMembership;
 }
@@ -87,10 +87,13 @@ export function tablesToJson(tables: ClusterTables): ClusterStateJson {
   };
 }
 
-/** Reads what `tablesToJson` made. Anything else breaks an invariant: its checksum was right. */
+/**
+ * Parses the output of `tablesToJson`. Malformed input violates an invariant, because the checksum has already been
+ * verified.
+ */
 export function tablesFromJson(json: unknown): ClusterTables {
   const { version, ...rest } = fields(json);
-  invariant(version === CLUSTER_JSON_VERSION, 'cluster metadata of a known version', { version });
+  invariant(version === CLUSTER_JSON_VERSION, 'cluster metadata must have a supported version', { version });
   const tables = new ClusterTables();
   tables.clusterId = text(rest['clusterId']);
   tables.featureLevel = number(rest['featureLevel'] ?? FEATURE_LEVEL_FIRST);
@@ -101,11 +104,11 @@ export function tablesFromJson(json: unknown): ClusterTables {
   for (const each of list(rest['brokers'])) tables.putBroker(broker(each));
   if (rest['brokerNumbers'] !== undefined) tables.brokerNumbers = brokerNumbers(rest['brokerNumbers']);
   for (const each of list(rest['topics'])) tables.addTopic(topicState(each));
-  // One that was written before there was a history has none.
+  // Snapshots written before leadership history was introduced lack this field.
   if (rest['leadership'] !== undefined) tables.leadership = historyFromJson(rest['leadership']);
   for (const each of list(rest['users'] ?? [])) tables.users.put(user(each));
   for (const group of tables.byGroup.keys()) {
-    invariant(group < tables.nextGroup, 'group numbers are not used twice', { group });
+    invariant(group < tables.nextGroup, 'Raft group IDs must not be reused', { group });
   }
   return tables;
 }
@@ -122,7 +125,7 @@ function brokerNumbers(json: unknown): BrokerNumbers {
 function broker(json: unknown): BrokerRegistration {
   const { id, incarnation, address, peerAddress, rack, status } = fields(json);
   const known = BROKER_STATUSES.find((each) => each === status);
-  invariant(known !== undefined, 'a broker of a known status', { status });
+  invariant(known !== undefined, 'a broker must have a known status', { status });
   return {
     id: text(id),
     incarnation: text(incarnation),
@@ -135,8 +138,8 @@ function broker(json: unknown): BrokerRegistration {
 
 function user(json: unknown): User {
   const { user: name, grants, tokens, bytesPerSecond } = fields(json);
-  invariant(list(grants).every(isGrant), 'a user with rights that are known', { name });
-  invariant(list(tokens).every(isTokenRecord), 'a user with tokens that are whole', { name });
+  invariant(list(grants).every(isGrant), "a user's grants must be valid", { name });
+  invariant(list(tokens).every(isTokenRecord), "a user's token records must be valid", { name });
   return {
     user: text(name),
     grants: list(grants).filter(isGrant),
@@ -147,7 +150,7 @@ function user(json: unknown): User {
 
 function topicState(json: unknown): TopicState {
   const { topic, replicationFactor, config = {}, partitions } = fields(json);
-  invariant(isTopicOverrides(config), 'a topic with a configuration that is known', { topic });
+  invariant(isTopicOverrides(config), 'a topic config must be valid', { topic });
   return {
     topic: text(topic),
     replicationFactor: number(replicationFactor),
@@ -179,21 +182,23 @@ function membership(json: unknown): ReportedMembership {
 }
 
 function fields(json: unknown): Readonly<Record<string, unknown>> {
-  invariant(typeof json === 'object' && json !== null, 'cluster metadata is whole', { found: typeof json });
+  invariant(typeof json === 'object' && json !== null, 'expected an object in the cluster metadata', {
+    found: typeof json,
+  });
   return json as Readonly<Record<string, unknown>>;
 }
 
 function list(json: unknown): readonly unknown[] {
-  invariant(Array.isArray(json), 'cluster metadata is whole', { found: typeof json });
+  invariant(Array.isArray(json), 'expected an array in the cluster metadata', { found: typeof json });
   return json;
 }
 
 function text(json: unknown): string {
-  invariant(typeof json === 'string', 'cluster metadata is whole', { found: typeof json });
+  invariant(typeof json === 'string', 'expected a string in the cluster metadata', { found: typeof json });
   return json;
 }
 
 function number(json: unknown): number {
-  invariant(typeof json === 'number', 'cluster metadata is whole', { found: typeof json });
+  invariant(typeof json === 'number', 'expected a number in the cluster metadata', { found: typeof json });
   return json;
 }

@@ -1,7 +1,6 @@
 /**
- * The state machine of group 0: holds commands until Raft commits them, then applies them. Pure.
- *
- * It decides by itself when a snapshot may take the place of old commands: the state has all of their effect.
+ * The state machine of the metadata group. Buffers appended commands until Raft commits them, applies them, and
+ * decides when a snapshot should replace old entries.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -13,19 +12,25 @@ import { ClusterState } from './cluster-state.js';
 import type { ClusterChange } from './cluster-types.js';
 import { type ClusterCommand, type CommandResult, decodeCommand } from './commands.js';
 
-/** How often group 0 takes a snapshot. */
+/** Thresholds that control how often the metadata group takes a snapshot. */
 export interface SnapshotSpacing {
-  /** Entries that stay behind a snapshot, so that a broker that missed a few gets these and not the state. */
+  /**
+   * Number of entries to retain after the snapshot index, so that a slightly lagging broker can catch up without a
+   * snapshot.
+   */
   readonly keptEntries: number;
-  /** Entries applied since the last snapshot before the next one is taken. */
+  /** Number of entries applied since the last snapshot that triggers a new snapshot. */
   readonly intervalEntries: number;
-  /** Bytes of commands applied since the last snapshot before the next one is taken, however few they are. */
+  /**
+   * Total size of the commands applied since the last snapshot that triggers a new snapshot, regardless of the
+   * entry count.
+   */
   readonly intervalBytes: number;
 }
 
 /**
- * The state is written whole each time: this many entries are about as large as the state of a thousand
- * partitions, and a restart replays them in milliseconds.
+ * Default snapshot thresholds. Each snapshot contains the full state. One interval of entries is about the size of
+ * the state for 1,000 partitions, and replays in milliseconds on restart.
  */
 const SNAPSHOT_SPACING: SnapshotSpacing = {
   keptEntries: 256,
@@ -33,13 +38,13 @@ const SNAPSHOT_SPACING: SnapshotSpacing = {
   intervalBytes: 8_388_608,
 };
 
-/** An entry that is not committed yet: a command, or a membership of group 0 itself. */
+/** An uncommitted entry: a metadata command or a membership change of the metadata group. */
 type Pending = { readonly index: LogIndex; readonly bytes: number } & (
   | { readonly command: ClusterCommand }
   | { readonly membership: Membership }
 );
 
-/** An entry that was applied. */
+/** The result of applying one entry. */
 export interface Applied {
   readonly index: LogIndex;
   readonly result: CommandResult;
@@ -51,24 +56,29 @@ export class ClusterLog {
   #state = new ClusterState();
   #pending: Pending[] = [];
   #committedIndex = asLogIndex(0);
-  /** Effects of entries up to here are in the state, committed here or not: a snapshot may be ahead. */
+  /**
+   * Index of the last entry reflected in the state. It can exceed the commit index after a snapshot is restored.
+   */
   #effectIndex = asLogIndex(0);
-  /** Entries up to here are gone. */
+  /** Index of the last entry discarded by Raft log compaction. */
   #compactedIndex = asLogIndex(0);
-  /** Of the commands applied since. */
+  /** Total size of the entries applied since the last snapshot. */
   #bytesApplied = 0;
 
   constructor(spacing: SnapshotSpacing = SNAPSHOT_SPACING) {
     this.#spacing = spacing;
   }
 
-  /** Changes in place with `committedTo`; `restored` puts another object there, if it knows more. */
+  /**
+   * The current cluster metadata. `committedTo` mutates this object, and `restored` replaces it if the snapshot is
+   * newer.
+   */
   get state(): ClusterState {
     return this.#state;
   }
 
   appended({ index, kind, payload }: Entry): void {
-    invariant(index > this.#compactedIndex, 'entries follow the snapshot', { index });
+    invariant(index > this.#compactedIndex, 'an appended entry must follow the snapshot index', { index });
     if (index <= this.#effectIndex) return;
     const bytes = payload.length;
     if (kind === ENTRY_KIND.CLUSTER_COMMAND) {
@@ -93,7 +103,7 @@ export class ClusterLog {
     return applied;
   }
 
-  /** Where the next snapshot is due to stand; 0 while none is. */
+  /** Returns the index at which to take the next snapshot, or 0 if no snapshot is due. */
   compactable(): LogIndex {
     const { keptEntries, intervalEntries, intervalBytes } = this.#spacing;
     const behind = this.#committedIndex - this.#compactedIndex - keptEntries;
@@ -102,12 +112,12 @@ export class ClusterLog {
   }
 
   /**
-   * The data of a snapshot at any index that is applied.
+   * Serializes the current state. The result is valid as snapshot data for any applied index.
    *
-   * @param appliedIndex Index of the last `committedTo`.
+   * @param appliedIndex The index last passed to `committedTo`.
    */
   snapshot(appliedIndex: LogIndex): Uint8Array {
-    invariant(appliedIndex === this.#committedIndex, 'a snapshot is taken of what has been applied', {
+    invariant(appliedIndex === this.#committedIndex, 'a snapshot must be taken at the applied index', {
       appliedIndex,
       committedIndex: this.#committedIndex,
     });
@@ -115,16 +125,19 @@ export class ClusterLog {
   }
 
   /**
-   * Begins anew with a snapshot. The entries that the log has behind it are appended again; those whose
-   * effect the state has already are not applied, and not reported, once more.
+   * Restores the state from a snapshot. The entries after the snapshot index are then appended again. Entries that
+   * the state already reflects are not applied or reported a second time.
    *
-   * A snapshot may be older than the state, when the leader's is from before the one that this broker had:
-   * then the state stays as it is. It never goes back: a broker must not take deleted topics up again.
+   * If the snapshot is older than the current state, which happens when the leader's snapshot predates this
+   * broker's own, the state is kept. Rolling it back would make the broker recreate deleted topics.
    */
   restored({ index, data }: Snapshot): void {
     const { appliedIndex, state } = decodeClusterSnapshot(data);
-    invariant(appliedIndex >= index, 'a snapshot stands for applied entries (I14)', { appliedIndex, index });
-    invariant(index >= this.#committedIndex, 'what is applied never goes back (I13)', { index });
+    invariant(appliedIndex >= index, "a snapshot's state must cover its index (I14)", {
+      appliedIndex,
+      index,
+    });
+    invariant(index >= this.#committedIndex, 'the applied index must not decrease (I13)', { index });
     if (appliedIndex > this.#effectIndex) {
       this.#state = state;
       this.#effectIndex = appliedIndex;
@@ -135,9 +148,9 @@ export class ClusterLog {
     this.#bytesApplied = 0;
   }
 
-  /** Takes in that the entries up to `index` are gone: a snapshot taken here stands for them. */
+  /** Records that a local snapshot has replaced the entries up to `index`. */
   compactedTo(index: LogIndex): void {
-    invariant(index <= this.#committedIndex, 'only committed entries are compacted', { index });
+    invariant(index <= this.#committedIndex, 'only committed entries may be compacted', { index });
     if (index <= this.#compactedIndex) return;
     this.#compactedIndex = index;
     this.#bytesApplied = 0;

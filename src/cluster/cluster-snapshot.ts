@@ -1,7 +1,8 @@
 /**
- * The data of group 0's snapshot: the whole cluster metadata as JSON, and up to which entry it goes. Pure.
+ * Encodes and decodes snapshots of the metadata group. A snapshot holds the full cluster metadata and its applied
+ * index.
  *
- * JSON with a version, as the commands: it is small, and people read it when something went wrong.
+ * The format is versioned JSON, because the data is small and operators read it when troubleshooting.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -11,24 +12,30 @@ import { decodeUtf8, encodeUtf8 } from '../records/utf8.js';
 import { CLUSTER_JSON_VERSION } from './cluster-json.js';
 import { ClusterState } from './cluster-state.js';
 
-/** Another number is another layout. */
+/** Version of the snapshot format. Increment it when the layout changes. */
 const FORMAT_VERSION = 1;
-/** The versions stand within this many bytes: a look at them costs the same for a state of any size. */
+/**
+ * Size of the prefix that contains the version fields. Reading only this prefix makes the version check
+ * constant-time.
+ */
 const HEAD_BYTES = 128;
 
 export interface ClusterSnapshot {
-  /** Entries up to here have taken effect. */
+  /** Index of the last entry reflected in `state`. */
   readonly appliedIndex: LogIndex;
   readonly state: ClusterState;
 }
 
-/** The same state gives the same bytes on every broker (I17). The versions come first, in every version. */
+/** Encodes a snapshot deterministically (I17). Every format version must put the version fields first. */
 export function encodeClusterSnapshot({ appliedIndex, state }: ClusterSnapshot): Uint8Array {
   const json = { version: FORMAT_VERSION, applied: appliedIndex, state: state.toJson() };
   return encodeUtf8(JSON.stringify(json));
 }
 
-/** What of a cluster snapshot this release does not know. */
+/**
+ * Checks the versions in a metadata snapshot. Returns the unsupported format, or undefined if this release can read
+ * it.
+ */
 export function unknownClusterSnapshot(data: Uint8Array): UnknownForm | undefined {
   const head = decodeUtf8(data.subarray(0, HEAD_BYTES));
   const [version, ofState] = [/^\{"version":(\d+)/, /"state":\{"version":(\d+)/].map((pattern) => {
@@ -41,10 +48,14 @@ export function unknownClusterSnapshot(data: Uint8Array): UnknownForm | undefine
   );
 }
 
-/** Reads what `encodeClusterSnapshot` wrote. @throws InvariantError or SyntaxError for anything else. */
+/**
+ * Decodes the output of `encodeClusterSnapshot`.
+ *
+ * @throws InvariantError or SyntaxError if the data is malformed.
+ */
 export function decodeClusterSnapshot(data: Uint8Array): ClusterSnapshot {
   const { version, applied, state } = JSON.parse(decodeUtf8(data)) as Readonly<Record<string, unknown>>;
-  invariant(version === FORMAT_VERSION, 'a cluster snapshot of a known version', { version });
-  invariant(typeof applied === 'number', 'a cluster snapshot with its applied index', { applied });
+  invariant(version === FORMAT_VERSION, 'a cluster snapshot must have a supported version', { version });
+  invariant(typeof applied === 'number', 'a cluster snapshot must have an applied index', { applied });
   return { appliedIndex: asLogIndex(applied), state: ClusterState.fromJson(state) };
 }

@@ -1,4 +1,7 @@
-/** The cluster metadata: brokers, topics, assignments. Pure; changed only by what group 0 has committed. */
+/**
+ * The cluster metadata: brokers, topics and replica assignments. Only entries committed by the metadata group
+ * modify it.
+ */
 import { BrokerNumbers } from './broker-numbers.js';
 import { unreachable } from '../base/invariant.js';
 import type { Membership } from '../raft/membership.js';
@@ -38,42 +41,52 @@ export class ClusterState {
     this.#tables = tables;
   }
 
-  /** Reads what `toJson` gave. @throws InvariantError for anything else. */
+  /**
+   * Parses the output of `toJson`.
+   *
+   * @throws InvariantError if the input is malformed.
+   */
   static fromJson(json: unknown): ClusterState {
     return new ClusterState(tablesFromJson(json));
   }
 
-  /** The whole state as plain data for JSON; the same on every broker that has applied the same. */
+  /** Returns the full state as JSON data. The result is identical on brokers that have applied the same entries. */
   toJson(): ClusterStateJson {
     return tablesToJson(this.#tables);
   }
 
-  /** Empty until the first command has been applied. */
+  /** The cluster ID. Empty until the first command has been applied. */
   get clusterId(): string {
     return this.#tables.clusterId;
   }
 
-  /** Feature level in force: forms of later ones are neither written nor sent (src/base/feature-level.ts). */
+  /** The active feature level. Formats of higher levels must not be written or sent (src/base/feature-level.ts). */
   get featureLevel(): number {
     return this.#tables.featureLevel;
   }
 
-  /** All groups below this were created at some time. */
+  /** The next Raft group ID to allocate. All lower IDs have been used. */
   get nextGroup(): number {
     return this.#tables.nextGroup;
   }
 
-  /** True for a group whose first replica leads its first term without an election. */
+  /**
+   * Returns whether the Raft group has an initial leader, meaning that its first replica leads term 1 without an
+   * election.
+   */
   isFounded(group: GroupId): boolean {
     return group >= this.#tables.firstFoundedGroup;
   }
 
-  /** In the order in which they were entered. */
+  /** The brokers in the cluster, in the order in which they were added. */
   get brokers(): ReadonlyMap<BrokerId, BrokerRegistration> {
     return this.#tables.brokers;
   }
 
-  /** The number by which Kafka's clients know a broker. Before they are kept it is what it will get. */
+  /**
+   * Returns a broker's Kafka node ID. If node IDs are not yet stored in the metadata, returns the ID that the
+   * broker will be assigned.
+   */
   brokerNumber(id: BrokerId): number {
     const kept = this.#tables.brokerNumbers.get(id);
     if (kept !== undefined) return kept;
@@ -86,7 +99,7 @@ export class ClusterState {
     return this.#tables.topics;
   }
 
-  /** Every partition by its group. */
+  /** All partition assignments, keyed by Raft group ID. */
   get byGroup(): ReadonlyMap<GroupId, PartitionAssignment> {
     return this.#tables.byGroup;
   }
@@ -95,12 +108,12 @@ export class ClusterState {
     return this.#tables.replicaCounts;
   }
 
-  /** The voters and learners of group 0. */
+  /** The voters and learners of the metadata group. */
   get clusterMembership(): ReportedMembership {
     return this.#tables.clusterMembership;
   }
 
-  /** The recent changes of leadership. */
+  /** The history of recent leader changes. */
   get leadership(): LeadershipHistoryView {
     return this.#tables.leadership;
   }
@@ -113,13 +126,13 @@ export class ClusterState {
     return this.topics.get(topic)?.partitions[partition];
   }
 
-  /** The identity of a topic; undefined when there is none of that name. */
+  /** Returns the ID of a topic, or undefined if the topic does not exist. */
   topicId(topic: string): string | undefined {
     const firstGroup = this.partition(topic, 0)?.group;
     return firstGroup === undefined ? undefined : topicIdOf(this.clusterId, firstGroup);
   }
 
-  /** The name of the topic with this identity; undefined when there is none. */
+  /** Returns the name of the topic with this ID, or undefined if the topic does not exist. */
   topicById(id: string): string | undefined {
     const name = this.#tables.assignment(firstGroupOf(this.clusterId, id))?.topic;
     return name !== undefined && this.topicId(name) === id ? name : undefined;
@@ -129,12 +142,12 @@ export class ClusterState {
     return this.#tables.assignment(group);
   }
 
-  /** True for a group whose topic is gone: nothing that is said of it counts any more. */
+  /** Returns whether the Raft group belonged to a deleted topic. Messages about such a group are ignored. */
   isDeleted(group: GroupId): boolean {
     return group >= 1 && group < this.nextGroup && !this.byGroup.has(group);
   }
 
-  /** Applies one committed command. Deterministic: every broker gets the same state and result. */
+  /** Applies one committed command. This is deterministic, so every broker computes the same state and result. */
   apply(command: ClusterCommand): Verdict {
     const tables = this.#tables;
     switch (command.kind) {
@@ -185,27 +198,27 @@ export class ClusterState {
     }
   }
 
-  /** Takes in a committed membership of group 0, whose entry stands at `index`. */
+  /** Records a committed membership of the metadata group, stored in the entry at `index`. */
   clusterMembershipCommitted(index: LogIndex, membership: Membership): readonly ClusterChange[] {
     return clusterMembershipCommitted(this.#tables, index, membership).changes;
   }
 }
 
-/** Sets and resets entries; what is so already is accepted and changes nothing. */
+/** Sets and resets topic config overrides. A command that changes nothing succeeds. */
 function alterTopicConfig(tables: ClusterTables, { topic, set, reset }: AlterTopicConfig): Verdict {
   const known = tables.topics.get(topic);
   if (known === undefined) {
-    return refused('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${topic}`, { topic });
+    return refused('UNKNOWN_TOPIC_OR_PARTITION', `topic ${topic} does not exist`, { topic });
   }
   const config = altered(known.config, set, reset);
   if (TOPIC_CONFIG_NAMES.every((name) => config[name] === known.config[name])) return accepted();
   return accepted(tables.putConfig(known, config));
 }
 
-/** How the history names the group of the cluster metadata. */
+/** Topic and partition under which the metadata group appears in the leadership history. */
 const CLUSTER_PARTITION = { topic: '__cluster', partition: 0 } as const;
 
-/** Takes reports in, in the order in which they arrived; those of a group that is gone say nothing any more. */
+/** Adds reports to the leadership history in arrival order. Ignores reports for deleted Raft groups. */
 function recordLeadership(tables: ClusterTables, command: RecordLeadership): Verdict {
   const { leadership } = tables;
   const exists = (group: GroupId): boolean => group === 0 || tables.byGroup.has(group);

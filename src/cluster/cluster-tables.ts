@@ -1,7 +1,7 @@
 /**
- * The tables of the cluster metadata, and what keeps them consistent with each other. Pure.
+ * The mutable tables of the cluster metadata, with methods that keep them consistent.
  *
- * Only the command handlers of this folder write here; everybody else sees `ClusterState`.
+ * Only the command handlers in this directory modify the tables. Other code reads them through `ClusterState`.
  */
 
 import { BrokerNumbers } from './broker-numbers.js';
@@ -22,19 +22,19 @@ import type {
   TopicState,
 } from './cluster-types.js';
 
-/** What applying a command came to. */
+/** The result of applying a metadata command, and the changes that it made. */
 export interface Verdict {
   readonly result: CommandResult;
-  /** In the order in which they happened; empty when nothing changed. */
+  /** The changes in the order they were made. Empty if nothing changed. */
   readonly changes: readonly ClusterChange[];
 }
 
-/** The command was accepted. */
+/** Builds the outcome of a successful command. */
 export function accepted(...changes: readonly ClusterChange[]): Verdict {
   return { result: { ok: true }, changes };
 }
 
-/** The command was refused; nothing changed. */
+/** Builds the outcome of a rejected command, which changes nothing. */
 export function refused(
   reason: RefusalReason,
   message: string,
@@ -43,25 +43,30 @@ export function refused(
   return { result: { ok: false, reason, message, metadata }, changes: [] };
 }
 
-/** From this feature level on every broker has its number in the metadata, and new groups have a founder. */
+/** Feature level at which Kafka node IDs are stored in the metadata and new Raft groups get an initial leader. */
 const SECOND_LEVEL = 2;
 
 export class ClusterTables {
   clusterId = '';
   featureLevel = FEATURE_LEVEL_FIRST;
-  /** Never reused, so that a late message of a deleted group cannot reach a new one. */
+  /**
+   * The next Raft group ID. IDs are never reused, so a delayed message for a deleted group cannot reach a new one.
+   */
   nextGroup = 1;
-  /** From this group on the first replica leads the first term without an election: all brokers know that by now. */
+  /**
+   * ID of the first Raft group that has an initial leader. Set when the feature level shows that all brokers
+   * support it.
+   */
   firstFoundedGroup = Infinity;
-  /** Never reused. From 1: in JSON, proto3 does not show a 0. */
+  /** The next producer ID. IDs are never reused. They start at 1 because proto3 JSON omits a zero value. */
   nextProducerId = 1;
   /**
-   * The voters of group 0. Until its first entry of that kind is committed (index 0) they are the brokers
-   * that registered without being added: those that the cluster was started with.
+   * The membership of the metadata group. Until the first membership entry is committed, its index is 0 and its
+   * voters are the initial brokers that have registered.
    */
   clusterMembership: ReportedMembership = { index: asLogIndex(0), voters: [], learners: [] };
   readonly brokers = new Map<BrokerId, BrokerRegistration>();
-  /** Kept from the second feature level on. */
+  /** Kafka node IDs. Populated from feature level 2. */
   brokerNumbers = new BrokerNumbers();
   readonly topics = new Map<string, TopicState>();
   readonly byGroup = new Map<GroupId, PartitionAssignment>();
@@ -79,14 +84,18 @@ export class ClusterTables {
     return group;
   }
 
-  /** Takes `count` producer ids; returns the first. */
+  /** Allocates `count` producer IDs and returns the first. */
   takeProducerIds(count: number): number {
     const first = this.nextProducerId;
     this.nextProducerId += count;
     return first;
   }
 
-  /** @param before Partitions that it has already. */
+  /**
+   * Stores a topic and indexes its new partitions.
+   *
+   * @param before The topic's existing partitions, when partitions are being added.
+   */
   addTopic(topic: TopicState, before: readonly PartitionAssignment[] = []): void {
     this.topics.set(topic.topic, { ...topic, partitions: [...before, ...topic.partitions] });
     for (const assignment of topic.partitions) {
@@ -126,7 +135,7 @@ export class ClusterTables {
   putAssignment(after: PartitionAssignment): ClusterChange {
     const before = this.byGroup.get(after.group);
     const topic = this.topics.get(after.topic);
-    invariant(before !== undefined && topic !== undefined, 'an assignment that exists', {
+    invariant(before !== undefined && topic !== undefined, 'the updated assignment must exist', {
       group: after.group,
     });
     this.byGroup.set(after.group, after);
@@ -138,9 +147,11 @@ export class ClusterTables {
   }
 
   /**
-   * What follows from where the brokers stand: one that stands in no group any more has its lost disk
-   * forgotten, or is gone. A late report may show one that awaits its disk in a group: the lost disk is not
-   * out of all groups yet, so it waits on. Invariant: no broker that is JOINING is a member of a group (B34).
+   * Advances broker statuses after an assignment or membership change:
+   * - A `REPLACING` broker that is no longer in any Raft group loses its incarnation and becomes `JOINING`.
+   * - A `JOINING` broker that a late report shows in a Raft group returns to `REPLACING`, because a `JOINING`
+   *   broker must not be a member of any group (B34).
+   * - A `REMOVING` broker with no memberships or assignments is deleted.
    */
   settleBrokers(): ClusterChange[] {
     const changes: ClusterChange[] = [];

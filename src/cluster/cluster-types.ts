@@ -1,4 +1,4 @@
-/** What the cluster metadata consists of, and what a command can change in it. Pure. */
+/** Types for the cluster metadata and for the changes that commands make to it. */
 
 import type { Membership } from '../raft/membership.js';
 import type { BrokerId, GroupId, LogIndex } from '../raft/types.js';
@@ -6,61 +6,65 @@ import type { LeadershipChange } from './leadership-change.js';
 import type { TopicOverrides } from './topic-config.js';
 
 /**
- * - `JOINING`: admitted, without a disk that is known: not started yet, or its lost disk is out of all groups.
- * - `ACTIVE`: registered with its disk; replicas may be placed on it.
- * - `REPLACING`: its disk is declared lost; the leaders take it out of all groups.
- * - `REMOVING`: nothing is placed on it any more; erased once it stands nowhere.
+ * Lifecycle states of a broker.
+ * - `JOINING`: added, but without a registered data directory. The broker has not started yet, or its lost disk has
+ *   been removed from all Raft groups.
+ * - `ACTIVE`: registered and eligible for replica placement.
+ * - `REPLACING`: its disk was declared lost, and leaders are removing it from their Raft groups.
+ * - `REMOVING`: not eligible for new replicas. It is deleted when it has no memberships or assignments left.
  */
 export const BROKER_STATUSES = ['ACTIVE', 'JOINING', 'REPLACING', 'REMOVING'] as const;
 export type BrokerStatus = (typeof BROKER_STATUSES)[number];
 
 export interface BrokerRegistration {
   readonly id: BrokerId;
-  /** Identity of its disk; empty while none is known. */
+  /** UUID of the broker's data directory. Empty while none is registered. */
   readonly incarnation: string;
-  /** HOST:PORT for clients; empty until it has registered for the first time. */
+  /** Advertised client address, as HOST:PORT. Empty until the broker first registers. */
   readonly address: string;
-  /** HOST:PORT for the other brokers. */
+  /** Inter-broker address, as HOST:PORT. */
   readonly peerAddress: string;
   readonly rack: string;
   readonly status: BrokerStatus;
 }
 
-/** A committed membership of a group, as the metadata last heard of it. */
+/** The latest committed membership of a Raft group that was reported to the cluster metadata. */
 export interface ReportedMembership extends Membership {
-  /** Of its entry in the log of the group; 0 for the voters that the group was made with. */
+  /** Log index of the membership entry, or 0 for the initial membership. */
   readonly index: LogIndex;
 }
 
 export interface PartitionAssignment {
   readonly topic: string;
-  /** From 0. */
+  /** Partition number, starting at 0. */
   readonly partition: number;
   readonly group: GroupId;
-  /** The voters that the group was made with. Never changes: a replica's log begins with them. */
+  /**
+   * The initial voters of the Raft group. Never changes, because every replica's log starts from this membership.
+   */
   readonly initial: readonly BrokerId[];
-  /** Where the replicas belong, the preferred leader first. */
+  /** The assigned replicas, with the preferred leader first. */
   readonly replicas: readonly BrokerId[];
-  /** Where they are being moved to; undefined while no reassignment runs. */
+  /** The target replicas of a reassignment, or undefined if none is in progress. */
   readonly target: readonly BrokerId[] | undefined;
   readonly membership: ReportedMembership;
 }
 
 export interface TopicState {
   readonly topic: string;
-  /** As the topic was created; reassignments may give a partition more replicas, or fewer. */
+  /** Replication factor at topic creation. A reassignment can change the replica count of a partition. */
   readonly replicationFactor: number;
-  /** What was set for it. */
+  /** The topic's config overrides. */
   readonly config: TopicOverrides;
-  /** Ordered by number, without gaps. */
+  /** The partitions, indexed by partition number. */
   readonly partitions: readonly PartitionAssignment[];
 }
 
-/** What a command changed, for the broker that hosts the replicas. */
+/** A metadata change made by a command. Brokers use these events to update their local replicas. */
 export type ClusterChange =
-  /** Entered, registered again, or of another status. */
+  /** A broker was added, its registration changed, or its status changed. */
   | { readonly kind: 'brokerChanged'; readonly broker: BrokerRegistration }
-  /** Removed: it stands in no group any more. */
+  /** A broker was removed from the cluster after leaving all Raft groups. */
   | { readonly kind: 'brokerGone'; readonly broker: BrokerRegistration }
   | { readonly kind: 'topicCreated'; readonly topic: TopicState }
   | { readonly kind: 'topicDeleted'; readonly topic: TopicState }
@@ -71,7 +75,7 @@ export type ClusterChange =
       readonly after: PartitionAssignment;
     }
   | { readonly kind: 'clusterMembershipChanged'; readonly membership: ReportedMembership }
-  /** Added, removed, or with other rights or tokens. */
+  /** A user was added or removed, or its grants, tokens or quota changed. */
   | { readonly kind: 'userChanged'; readonly user: string }
-  /** Entered in the history, or entered before and completed now. Ordered by sequence. */
+  /** Leader changes were added to the history or updated. They are ordered by sequence number. */
   | { readonly kind: 'leadershipRecorded'; readonly leadership: readonly LeadershipChange[] };

@@ -1,4 +1,4 @@
-/** Applies the commands about users. All may be given again: each says what shall be. Pure. */
+/** Applies the metadata commands for users, tokens and grants. Each command is safe to retry. */
 
 import { GRANTS_MAX, TOKENS_MAX, USERS_MAX } from '../base/limits.js';
 import { accepted, type ClusterTables, refused, type Verdict } from './cluster-tables.js';
@@ -44,18 +44,18 @@ function changed(tables: ClusterTables, user: User): Verdict {
   const { users } = tables;
   const count = users.get(user.user) === undefined ? users.size + 1 : users.size;
   if (count > USERS_MAX) return tooMany(user, 'users', USERS_MAX);
-  if (user.tokens.length > TOKENS_MAX) return tooMany(user, 'tokens of a user', TOKENS_MAX);
-  if (user.grants.length > GRANTS_MAX) return tooMany(user, 'grants of a user', GRANTS_MAX);
+  if (user.tokens.length > TOKENS_MAX) return tooMany(user, 'tokens per user', TOKENS_MAX);
+  if (user.grants.length > GRANTS_MAX) return tooMany(user, 'grants per user', GRANTS_MAX);
   users.put(user);
   return accepted({ kind: 'userChanged', user: user.user });
 }
 
 function notFound(user: string): Verdict {
-  return refused('USER_NOT_FOUND', `there is no user ${user}`, { user });
+  return refused('USER_NOT_FOUND', `user ${user} does not exist`, { user });
 }
 
 function tooMany({ user }: User, what: string, max: number): Verdict {
-  return refused('USER_CHANGE_REFUSED', `there are ${String(max)} ${what} at most`, {
+  return refused('USER_CHANGE_REFUSED', `the limit of ${String(max)} ${what} has been reached`, {
     user,
     max: String(max),
   });

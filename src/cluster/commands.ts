@@ -1,7 +1,7 @@
 /**
- * Changes of the cluster metadata, as they stand in the log of group 0. Pure.
+ * Commands that change the cluster metadata, as stored in the log of the metadata group.
  *
- * Stored as JSON with a version: they are few, and people read them when something went wrong.
+ * The format is versioned JSON, because commands are infrequent and operators read them when troubleshooting.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -23,40 +23,42 @@ import {
 } from './topic-config.js';
 import { type Grant, isGrant, isTokenRecord, type TokenRecord } from './users.js';
 
-/** Names the cluster, once and for ever. */
+/** Sets the cluster ID. Only the first such command has an effect. */
 export interface InitCluster {
   readonly kind: 'initCluster';
   readonly clusterId: string;
 }
 
-/** Enters a broker, or changes where it is reached. */
+/** Registers a broker, or updates its addresses and rack. */
 export interface RegisterBroker {
   readonly kind: 'registerBroker';
   readonly id: BrokerId;
-  /** Identity of its disk: a broker that comes back with another one is not the old voter. */
+  /**
+   * UUID of the broker's data directory. A broker with a different incarnation does not count as the same voter.
+   */
   readonly incarnation: string;
-  /** HOST:PORT for clients. */
+  /** Advertised client address, as HOST:PORT. */
   readonly address: string;
-  /** HOST:PORT for the other brokers. */
+  /** Inter-broker address, as HOST:PORT. */
   readonly peerAddress: string;
   readonly rack: string;
 }
 
-/** Admits a broker that the cluster was not started with. */
+/** Adds a new broker to an existing cluster. */
 export interface AddBroker {
   readonly kind: 'addBroker';
   readonly id: BrokerId;
-  /** HOST:PORT for the other brokers. */
+  /** Inter-broker address, as HOST:PORT. */
   readonly peerAddress: string;
 }
 
-/** Lets a broker go, once no partition is on it any more. */
+/** Marks a broker for removal. The broker is removed after it no longer hosts any partition. */
 export interface RemoveBroker {
   readonly kind: 'removeBroker';
   readonly id: BrokerId;
 }
 
-/** Declares the disk of a broker lost, so that it may come back with another one. */
+/** Declares a broker's disk lost, so that the broker can rejoin with an empty data directory. */
 export interface ReplaceBroker {
   readonly kind: 'replaceBroker';
   readonly id: BrokerId;
@@ -67,22 +69,25 @@ export interface CreateTopic {
   readonly kind: 'createTopic';
   readonly topic: string;
   readonly replicationFactor: number;
-  /** For each partition its replicas, the preferred leader first. */
+  /** The replicas of each partition, with the preferred leader first. */
   readonly assignments: readonly (readonly BrokerId[])[];
-  /** What is set for the topic; left out by versions that knew no configuration. */
+  /** Topic config overrides. Absent in commands written before topic configs were supported. */
   readonly config?: TopicOverrides;
 }
 
-/** Sets entries of a topic's configuration, and gives others back to their defaults; again it changes nothing. */
+/** Sets topic config overrides and resets others to their defaults. Idempotent. */
 export interface AlterTopicConfig {
   readonly kind: 'alterTopicConfig';
   readonly topic: string;
   readonly set: TopicOverrides;
-  /** None of them is in `set`. */
+  /** Configs to reset to their defaults. Must not overlap with `set`. */
   readonly reset: readonly TopicConfigName[];
 }
 
-/** Adds partitions to a topic that has `before`; each with its replicas, the preferred leader first. */
+/**
+ * Adds partitions to a topic that currently has `before` partitions. Each assignment lists the preferred leader
+ * first.
+ */
 export interface AddPartitions {
   readonly kind: 'addPartitions';
   readonly topic: string;
@@ -95,59 +100,59 @@ export interface DeleteTopic {
   readonly topic: string;
 }
 
-/** Says where the replicas of a partition belong from now on. */
+/** Starts reassigning a partition to the given replicas. */
 export interface ReassignPartition {
   readonly kind: 'reassignPartition';
   readonly topic: string;
   readonly partition: number;
-  /** The preferred leader first. */
+  /** The target replicas, with the preferred leader first. */
   readonly replicas: readonly BrokerId[];
 }
 
-/** Moves the replicas back to where they were before the reassignment. */
+/** Cancels a reassignment and moves the partition back to its original replicas. */
 export interface CancelReassignment {
   readonly kind: 'cancelReassignment';
   readonly topic: string;
   readonly partition: number;
 }
 
-/** Reports the membership that a partition's group has committed. */
+/** Reports the membership that a partition's Raft group has committed. */
 export interface MembershipChanged {
   readonly kind: 'membershipChanged';
   readonly group: GroupId;
-  /** Of the membership's entry in the log of that group. */
+  /** Index of the membership entry in the Raft group's log. */
   readonly index: LogIndex;
   readonly voters: readonly BrokerId[];
   readonly learners: readonly BrokerId[];
 }
 
-/** Enters what new leaders report in the history; sent again it changes nothing. */
+/** Adds reports from new leaders to the leadership history. Idempotent. */
 export interface RecordLeadership {
   readonly kind: 'recordLeadership';
   readonly changes: readonly LeadershipReport[];
   readonly firstWrites: readonly FirstWriteReport[];
 }
 
-/** Hands out the next producer ids; a block of them to one broker, which gives them to producers. */
+/** Allocates a block of producer IDs to a broker, which assigns them to producers. */
 export interface TakeProducerIds {
   readonly kind: 'takeProducerIds';
   readonly count: number;
 }
 
-/** Puts the next feature level in force, once every broker knows it; a lower one changes nothing. */
+/** Raises the active feature level after every broker supports it. A lower level is ignored. */
 export interface RaiseFeatureLevel {
   readonly kind: 'raiseFeatureLevel';
   readonly level: number;
 }
 
-/** Adds a user, or changes how much it may write and read; what is left out stays as it is. */
+/** Creates a user or updates its quota. If `bytesPerSecond` is omitted, the quota is unchanged. */
 export interface PutUser {
   readonly kind: 'putUser';
   readonly user: string;
   readonly bytesPerSecond?: number;
 }
 
-/** Takes a user away, with its tokens and grants. */
+/** Deletes a user and its tokens and grants. */
 export interface RemoveUser {
   readonly kind: 'removeUser';
   readonly user: string;
@@ -169,7 +174,7 @@ export interface ChangeGrants {
   readonly kind: 'changeGrants';
   readonly user: string;
   readonly add: readonly Grant[];
-  /** None of them is in `add`. */
+  /** Grants to revoke. Must not overlap with `add`. */
   readonly remove: readonly Grant[];
 }
 
@@ -195,7 +200,7 @@ export type ClusterCommand =
   | RevokeToken
   | ChangeGrants;
 
-/** Why a command was refused: rows of the error table. */
+/** Error reasons with which a metadata command can be rejected. */
 export type RefusalReason =
   | 'TOPIC_ALREADY_EXISTS'
   | 'UNKNOWN_TOPIC_OR_PARTITION'
@@ -208,9 +213,9 @@ export type RefusalReason =
   | 'USER_NOT_FOUND'
   | 'USER_CHANGE_REFUSED';
 
-/** What applying a command came to; the same on every broker. */
+/** The result of applying a command, which is the same on every broker. */
 export type CommandResult =
-  /** With the first of the producer ids, where some were taken. */
+  /** Success. `firstProducerId` is set if the command allocated producer IDs. */
   | { readonly ok: true; readonly firstProducerId?: number }
   | {
       readonly ok: false;
@@ -220,30 +225,37 @@ export type CommandResult =
     };
 
 const FORMAT_VERSION = 1;
-/** Of an unknown name, in what is told of it. */
+/** Maximum length of an unrecognized name quoted in an error message. */
 const NAME_CHARACTERS_MAX = 64;
 
 export function encodeCommand(command: ClusterCommand): Uint8Array {
   return encodeUtf8(JSON.stringify({ version: FORMAT_VERSION, command }));
 }
 
-/** Reads what `encodeCommand` wrote. @throws InvariantError or SyntaxError for anything else. */
+/**
+ * Decodes the output of `encodeCommand`.
+ *
+ * @throws InvariantError or SyntaxError if the payload is malformed.
+ */
 export function decodeCommand(payload: Uint8Array): ClusterCommand {
   const { version, command } = JSON.parse(decodeUtf8(payload)) as { version: unknown; command: unknown };
-  invariant(version === FORMAT_VERSION, 'a cluster command of a known version', { version });
+  invariant(version === FORMAT_VERSION, 'a cluster command must have a supported version', { version });
   const unknown = unknownPart(command);
-  invariant(unknown === undefined, 'a cluster command with all its fields', { command, ...unknown });
+  invariant(unknown === undefined, 'a cluster command must match its schema', { command, ...unknown });
   return command as ClusterCommand;
 }
 
-/** What of a cluster command this release does not know: its version, its kind, a field, or the value of one. */
+/**
+ * Checks a command's version, kind and fields. Returns the unsupported format, or undefined if this release can
+ * apply it.
+ */
 export function unknownCommand(payload: Uint8Array): UnknownForm | undefined {
   const json = readJsonFields(payload);
   const unknown = unknownVersion('a cluster command', versionOf(json), FORMAT_VERSION);
   return unknown ?? unknownPart(json['command']);
 }
 
-/** The fields of each kind, and what each must be. */
+/** Field validators for each command kind. */
 const FIELDS: {
   readonly [K in ClusterCommand['kind']]: Readonly<Record<string, (value: unknown) => boolean>>;
 } = {
@@ -281,7 +293,10 @@ const FIELDS: {
   changeGrants: { user: isText, add: isGrants, remove: isGrants },
 };
 
-/** A field that this release does not know is none that it may ignore: brokers would come to different metadata. */
+/**
+ * Checks a command against `FIELDS`. Unknown fields are not ignored, because the metadata would then diverge
+ * between brokers.
+ */
 function unknownPart(command: unknown): UnknownForm | undefined {
   const { kind, ...fields } = fieldsOf(command);
   const kinds = Object.keys(FIELDS);
@@ -296,10 +311,10 @@ function unknownPart(command: unknown): UnknownForm | undefined {
   const odd = Object.entries(known).find(([name, ok]) => !ok(fields[name]))?.[0];
   return odd === undefined
     ? undefined
-    : { what, found: `${nameOf(odd)} of another form`, known: names.join(', ') };
+    : { what, found: `an unsupported value for ${nameOf(odd)}`, known: names.join(', ') };
 }
 
-/** A name that a later release has given, as it stands in JSON. */
+/** Formats an unrecognized name as truncated JSON for an error message. */
 function nameOf(value: unknown): string {
   return (JSON.stringify(value) ?? 'none').slice(0, NAME_CHARACTERS_MAX);
 }

@@ -1,14 +1,16 @@
 /**
- * Which brokers should be members of a group, which keep a replica, and whether all is as it should be. Pure.
+ * Computes the desired membership of each Raft group, the brokers that must host its replicas, and whether it has
+ * converged.
  *
- * The leader of a group moves its membership towards `desiredMembers`, one change at a time. What the
- * metadata knows of memberships are committed ones, reported after the fact: never ahead of the truth.
+ * The leader of a group moves the membership toward `desiredMembers` one change at a time. Memberships are reported
+ * to the cluster metadata only after they are committed, so the metadata can lag behind a group but is never ahead
+ * of it.
  */
 
 import type { BrokerId, GroupId } from '../raft/types.js';
 import type { BrokerRegistration, PartitionAssignment, ReportedMembership } from './cluster-types.js';
 
-/** What of the cluster metadata is needed here. */
+/** The subset of the cluster metadata needed to compute desired memberships. */
 export interface MembershipView {
   readonly brokers: ReadonlyMap<BrokerId, BrokerRegistration>;
   readonly byGroup: ReadonlyMap<GroupId, PartitionAssignment>;
@@ -17,11 +19,11 @@ export interface MembershipView {
 }
 
 /**
- * The voters that a group should have, in order of preference; empty for a group that is gone.
+ * Returns the desired voters of a Raft group in order of preference, or an empty list if the group was deleted.
  *
- * `present` are the voters of now, which for group 0 set the order, and of whom those unknown to the metadata
- * stay: brokers that the cluster was started with and that have not registered yet. Left out, they are those
- * that the metadata knows of; the leader of group 0 must name its own.
+ * `present` lists the current voters of the metadata group and determines their order. Voters that are missing from
+ * the metadata are retained, because they are initial brokers that have not registered yet. `present` defaults to
+ * the voters recorded in the metadata, but the controller must pass the voters from its own Raft state.
  */
 export function desiredMembers(
   state: MembershipView,
@@ -32,20 +34,21 @@ export function desiredMembers(
   const assignment = state.assignment(group);
   if (assignment === undefined) return [];
   const inPlace = placeOf(assignment).filter((id) => hasDisk(state, id));
-  // With nowhere to go the group stays, but still lets go of those whose disk is lost: they wait for that.
+  // If no target broker has a disk, keep the current replicas. Still drop those with lost disks, so that their
+  // replacement can finish.
   return inPlace.length > 0 ? inPlace : assignment.replicas.filter((id) => hasDisk(state, id));
 }
 
-/** Brokers that keep a replica of the partition. One outside drops it. */
+/** Returns the brokers that must keep a replica of the partition. Any other broker deletes its replica. */
 export function hostsOf({ replicas, target, membership }: PartitionAssignment): readonly BrokerId[] {
   const { voters, learners } = membership;
-  // So it is for nearly all, and thousands are asked for at a time.
+  // Fast path without allocation: almost all partitions are stable, and callers check thousands at a time.
   const isInPlace =
     target === undefined && learners.length === 0 && voters.every((id) => replicas.includes(id));
   return isInPlace ? replicas : [...new Set([...replicas, ...(target ?? []), ...voters, ...learners])];
 }
 
-/** True when nothing is left to do: the committed members are those that belong there, and no others. */
+/** Returns whether the committed membership of a Raft group equals its desired membership. */
 export function isSettled(state: MembershipView, group: GroupId): boolean {
   const assignment = state.assignment(group);
   if (assignment !== undefined) {
@@ -60,18 +63,18 @@ export function isSettled(state: MembershipView, group: GroupId): boolean {
   );
 }
 
-/** Where the replicas belong: where they are being moved to, else where they are. */
+/** Returns the target replicas during a reassignment, and otherwise the assigned replicas. */
 export function placeOf({ replicas, target }: PartitionAssignment): readonly BrokerId[] {
   return target ?? replicas;
 }
 
-/** True when the committed voters are where the replicas belong, and nobody still learns. */
+/** Returns whether the committed voters equal the desired replicas and no learners remain. */
 export function isInPlace(assignment: PartitionAssignment): boolean {
   const { voters, learners } = assignment.membership;
   return learners.length === 0 && sameSet(voters, placeOf(assignment));
 }
 
-/** True when the broker is a member of no group, as far as was reported. */
+/** Returns whether the broker is absent from the reported membership of every Raft group. */
 export function standsInNoMembership(state: MembershipView, id: BrokerId): boolean {
   if (isNamedIn(state.clusterMembership, id)) return false;
   for (const { membership } of state.byGroup.values()) if (isNamedIn(membership, id)) return false;
@@ -82,7 +85,7 @@ function isNamedIn({ voters, learners }: ReportedMembership, id: BrokerId): bool
   return voters.includes(id) || learners.includes(id);
 }
 
-/** True when the broker is a member of no group, and no partition belongs on it. */
+/** Returns whether the broker has no Raft group memberships and no assigned partitions. */
 export function standsNowhere(state: MembershipView, id: BrokerId): boolean {
   return standsInNoMembership(state, id) && !holdsPartition(state, id);
 }
@@ -95,7 +98,8 @@ function holdsPartition(state: MembershipView, id: BrokerId): boolean {
 function desiredOfCluster(state: MembershipView, present: readonly BrokerId[]): readonly BrokerId[] {
   const stays = (id: BrokerId): boolean => {
     const status = state.brokers.get(id)?.status;
-    // A broker that leaves votes on while it serves partitions: it must hear what becomes of them.
+    // A broker that is being removed remains a voter while it hosts partitions, because it needs their metadata
+    // updates.
     return (
       status === undefined || status === 'ACTIVE' || (status === 'REMOVING' && holdsPartition(state, id))
     );

@@ -1,9 +1,9 @@
 /**
- * Chooses where the replicas of a broker go that is to be removed. Pure.
+ * Plans the reassignments that move all replicas off a broker that is being removed.
  *
- * The other replicas stay where they are, and the new one takes the place of the old in the order of
- * preference. It goes to a broker that is alive, on a rack that the partition does not use yet, with the
- * fewest replicas; of equals to the one that was entered first.
+ * Each replacement takes the removed broker's position in the replica list, and the other replicas stay in place.
+ * Candidates are ranked by liveness, then by whether their rack is new to the partition, then by fewest replicas.
+ * Ties go to the broker that was added first.
  */
 
 import type { BrokerId } from '../raft/types.js';
@@ -11,19 +11,22 @@ import type { ClusterState } from './cluster-state.js';
 import type { PartitionAssignment } from './cluster-types.js';
 import { placeOf } from './desired.js';
 
-/** Where the replicas of one partition are to be. */
+/** The target replicas for one partition. */
 export interface Move {
   readonly topic: string;
   readonly partition: number;
   readonly replicas: readonly BrokerId[];
 }
 
-/** A partition for which there is no broker left. */
+/** A partition for which no replacement broker is available. */
 export interface Stranded {
   readonly stranded: PartitionAssignment;
 }
 
-/** A move for every partition that belongs on `leaving`, ordered by group; or the first without a way out. */
+/**
+ * Returns a reassignment for every partition assigned to `leaving`, ordered by Raft group ID, or the first
+ * partition that cannot be moved.
+ */
 export function planEvacuation(
   state: ClusterState,
   leaving: BrokerId,
@@ -52,7 +55,7 @@ export function planEvacuation(
   return moves;
 }
 
-/** The best broker beside those of `place`; undefined when there is none. */
+/** Returns the best replacement broker that is not already a replica, or undefined if there is none. */
 function substitute(
   { brokers }: ClusterState,
   place: readonly BrokerId[],

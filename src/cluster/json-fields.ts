@@ -1,10 +1,10 @@
-/** Looks into JSON of which only the version is certain: a later release may have written it. Pure. */
+/** Helpers for inspecting JSON whose schema is unknown because a later release may have written it. */
 
 import { decodeUtf8 } from '../records/utf8.js';
 
 export type JsonFields = Readonly<Record<string, unknown>>;
 
-/** The fields of a JSON object in UTF-8; none of anything else. */
+/** Parses UTF-8 bytes as a JSON object. Returns an empty object for any other input. */
 export function readJsonFields(bytes: Uint8Array): JsonFields {
   try {
     return fieldsOf(JSON.parse(decodeUtf8(bytes)));
@@ -14,12 +14,12 @@ export function readJsonFields(bytes: Uint8Array): JsonFields {
   }
 }
 
-/** The fields of an object; none of anything else. */
+/** Returns `value` if it is an object, and otherwise an empty object. */
 export function fieldsOf(value: unknown): JsonFields {
   return typeof value === 'object' && value !== null ? (value as JsonFields) : {};
 }
 
-/** Undefined when it has none. */
+/** Returns the numeric `version` field, or undefined if there is none. */
 export function versionOf({ version }: JsonFields): number | undefined {
   return typeof version === 'number' ? version : undefined;
 }

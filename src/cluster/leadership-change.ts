@@ -1,8 +1,8 @@
-/** What is told of one change of leadership: who, why, and where the time went. Pure. */
+/** Types that describe a leader change: the old and new leaders, the cause, and the phase timings. */
 
 import type { BrokerId, GroupId } from '../raft/types.js';
 
-/** Why leadership moved; proto/bellwether/v1/leadership.proto says what each means. */
+/** Causes of a leader change. proto/bellwether/v1/leadership.proto documents each value. */
 export const LEADERSHIP_CAUSES = [
   'CREATED',
   'CONNECTION_LOST',
@@ -21,50 +21,53 @@ export type LeadershipCause = (typeof LEADERSHIP_CAUSES)[number];
 
 const CAUSES: ReadonlySet<unknown> = new Set(LEADERSHIP_CAUSES);
 
-/** Durations in whole microseconds, by the new leader's monotonic clock. */
+/** Phase durations of a leader change, in whole microseconds on the new leader's monotonic clock. */
 export interface LeadershipPhases {
-  /** From the last sign of life of the old leader until it was suspected; undefined when it was not. */
+  /**
+   * Time from the last contact with the old leader until its failure was detected. Undefined if no failure was
+   * detected.
+   */
   readonly detectUs: number | undefined;
-  /** From the suspicion, or from the order to campaign, until the election was won. */
+  /** Time from failure detection, or from the TimeoutNow request, until the election was won. */
   readonly electUs: number | undefined;
-  /** From the election until the first entry of the term was committed. */
+  /** Time from winning the election until the first entry of the term was committed. */
   readonly commitUs: number;
-  /** For how long writes were refused while a live leader handed over; undefined when nobody did. */
+  /** Time for which writes were blocked during a leadership transfer. Undefined if there was no transfer. */
   readonly blockedUs: number | undefined;
 }
 
-/** What a new leader reports once it has committed in its term. */
+/** The report that a new leader submits after it has committed an entry in its term. */
 export interface LeadershipReport extends LeadershipPhases {
   readonly group: GroupId;
   readonly term: number;
   readonly leader: BrokerId;
-  /** Empty for none, or when it is not known. */
+  /** ID of the previous leader. Empty if there was none or it is unknown. */
   readonly previousLeader: BrokerId;
-  /** 0 with none. */
+  /** Term of the previous leader, or 0 if there was none. */
   readonly previousTerm: number;
   readonly cause: LeadershipCause;
-  /** Milliseconds since the Unix epoch, by the leader's clock. */
+  /** Time of the change on the leader's clock, in milliseconds since the Unix epoch. */
   readonly changedAtMs: number;
 }
 
-/** What a leader reports later: how long after its first commit a client's record was acknowledged. */
+/** A follow-up report of the time from a new leader's first commit to its first acknowledged client write. */
 export interface FirstWriteReport {
   readonly group: GroupId;
   readonly term: number;
   readonly firstWriteUs: number;
 }
 
-/** One change of leadership, as the cluster's history has it. Outlives its topic. */
+/** An entry in the leadership history. It is retained after its topic is deleted. */
 export interface LeadershipChange extends LeadershipReport {
-  /** Position in the history, from 1. */
+  /** Cluster-wide sequence number, starting at 1. */
   readonly sequence: number;
   readonly topic: string;
   readonly partition: number;
-  /** Undefined while no write is known. */
+  /** Time from the first commit to the first acknowledged write. Undefined until a write is reported. */
   readonly firstWriteUs: number | undefined;
 }
 
-/** True for what JSON made of a `LeadershipReport`. */
+/** Returns whether a parsed JSON value is a valid `LeadershipReport`. */
 export function isLeadershipReport(value: unknown): value is LeadershipReport {
   if (typeof value !== 'object' || value === null) return false;
   const report = value as Readonly<Partial<Record<keyof LeadershipReport, unknown>>>;
@@ -83,7 +86,7 @@ export function isLeadershipReport(value: unknown): value is LeadershipReport {
   );
 }
 
-/** True for what JSON made of a `FirstWriteReport`. */
+/** Returns whether a parsed JSON value is a valid `FirstWriteReport`. */
 export function isFirstWriteReport(value: unknown): value is FirstWriteReport {
   if (typeof value !== 'object' || value === null) return false;
   const { group, term, firstWriteUs } = value as Readonly<Partial<Record<keyof FirstWriteReport, unknown>>>;

@@ -1,15 +1,15 @@
 /**
- * The recent changes of leadership of all groups, in the order in which group 0 took them in. Pure.
+ * The recent leader changes of all Raft groups, in the order in which the metadata group committed them.
  *
- * Part of the cluster metadata, so that it survives the broker that it is about and is the same everywhere:
- * sequence numbers are given here, as the commands are applied. A report that comes twice is kept once.
+ * The history is part of the cluster metadata, so it survives broker failures and is identical on all brokers.
+ * Sequence numbers are assigned when the commands are applied. Duplicate reports are ignored.
  */
 
 import { invariant } from '../base/invariant.js';
 import type { GroupId } from '../raft/types.js';
 import type { FirstWriteReport, LeadershipChange, LeadershipReport } from './leadership-change.js';
 
-/** What is kept: of one group, and of all together. The oldest goes first. */
+/** Maximum number of changes to retain per Raft group and in total. The oldest change is evicted first. */
 export interface HistoryBounds {
   readonly perGroupMax: number;
   readonly changesMax: number;
@@ -17,19 +17,19 @@ export interface HistoryBounds {
 
 export const HISTORY_BOUNDS: HistoryBounds = { perGroupMax: 8, changesMax: 10_000 };
 
-/** The history as others see it. */
+/** Read-only view of the leadership history. */
 export type LeadershipHistoryView = Pick<
   LeadershipHistory,
   'lastSequence' | 'trimmedSequence' | 'size' | 'at' | 'ofGroup' | 'newestFirst' | 'find'
 >;
 
-/** What a history consists of. */
+/** The serializable contents of a leadership history. */
 export interface HistoryParts {
   readonly lastSequence: number;
   readonly trimmedSequence: number;
-  /** The greatest term of each group whose change was dropped. */
+  /** The highest evicted term of each Raft group. */
   readonly floors: Iterable<readonly [GroupId, number]>;
-  /** Ascending by sequence. */
+  /** The retained changes in ascending sequence order. */
   readonly changes: Iterable<LeadershipChange>;
 }
 
@@ -37,13 +37,19 @@ export class LeadershipHistory {
   readonly #bounds: HistoryBounds;
   #lastSequence = 0;
   #trimmedSequence = 0;
-  /** Ascending by sequence: that is the order in which they were put in. */
+  /** Changes keyed by sequence number. Insertion order is ascending. */
   readonly #changes = new Map<number, LeadershipChange>();
-  /** Nothing is kept from before. A map has to pass all that was deleted from it to find its first. */
+  /**
+   * Lower bound of the retained sequence numbers. Tracked separately because finding the first key of a Map scans
+   * its deleted slots.
+   */
   #firstSequence = 0;
-  /** Sequences of each group, ascending. */
+  /** Sequence numbers of each Raft group's changes, in ascending order. */
   readonly #ofGroup = new Map<GroupId, number[]>();
-  /** A change of a term up to here was dropped, or may have been: its report must not come back. */
+  /**
+   * The highest evicted term of each Raft group. Reports at or below it are ignored, so that a retry cannot restore
+   * an evicted change.
+   */
   readonly #floors = new Map<GroupId, number>();
 
   constructor(bounds: HistoryBounds = HISTORY_BOUNDS) {
@@ -54,7 +60,11 @@ export class LeadershipHistory {
     const history = new LeadershipHistory();
     for (const [group, term] of floors) history.#floors.set(group, term);
     for (const change of changes) history.#put(change);
-    invariant(history.#lastSequence <= lastSequence, 'no change is ahead of the sequence', { lastSequence });
+    invariant(
+      history.#lastSequence <= lastSequence,
+      'a change must not have a sequence number above the last sequence number',
+      { lastSequence },
+    );
     history.#lastSequence = lastSequence;
     history.#trimmedSequence = trimmedSequence;
     return history;
@@ -69,12 +79,12 @@ export class LeadershipHistory {
     };
   }
 
-  /** Of the newest change ever recorded; 0 for none. */
+  /** Sequence number of the newest change ever recorded, or 0 if there is none. */
   get lastSequence(): number {
     return this.#lastSequence;
   }
 
-  /** The greatest sequence that was dropped: everything behind it is here, without gaps. */
+  /** The highest evicted sequence number. All later changes are retained, without gaps. */
   get trimmedSequence(): number {
     return this.#trimmedSequence;
   }
@@ -84,9 +94,10 @@ export class LeadershipHistory {
   }
 
   /**
-   * Takes a report in; undefined for one that is known, or older than what is kept.
+   * Adds a report to the history and returns the new entry. Returns undefined if the report is a duplicate or is
+   * too old to retain.
    *
-   * @param exists False for a group that was deleted: nobody reports of it any more.
+   * @param exists Returns false for a deleted Raft group, which sends no more reports.
    */
   record(
     report: LeadershipReport,
@@ -95,7 +106,8 @@ export class LeadershipHistory {
   ): LeadershipChange | undefined {
     const { group, term } = report;
     if (term <= (this.#floors.get(group) ?? 0) || this.find(group, term) !== undefined) return undefined;
-    // Field by field: JSON has left some out, and to spread an object takes V8 25 us here, for each of thousands of reports.
+    // Copy each field explicitly: JSON omits undefined fields, and an object spread costs V8 25 us for each of
+    // thousands of reports.
     const change = {
       sequence: this.#lastSequence + 1,
       topic,
@@ -120,7 +132,10 @@ export class LeadershipHistory {
     return change;
   }
 
-  /** Takes in when the first write was; undefined when that is known, or the change is not here. */
+  /**
+   * Adds the first-write latency to a change and returns the change. Returns undefined if the latency is already
+   * set or the change is not retained.
+   */
   firstWrite({ group, term, firstWriteUs }: FirstWriteReport): LeadershipChange | undefined {
     const known = this.find(group, term);
     if (known === undefined || known.firstWriteUs !== undefined) return undefined;
@@ -130,7 +145,7 @@ export class LeadershipHistory {
   }
 
   find(group: GroupId, term: number): LeadershipChange | undefined {
-    // Asked for each report of thousands that come at once: it makes no list.
+    // Avoid allocating an array, because this runs for each of thousands of reports in a batch.
     for (const sequence of this.#ofGroup.get(group) ?? []) {
       const change = this.#changes.get(sequence);
       if (change?.term === term) return change;
@@ -138,7 +153,7 @@ export class LeadershipHistory {
     return undefined;
   }
 
-  /** The changes of one group, the newest first. */
+  /** Returns the changes of one Raft group, newest first. */
   ofGroup(group: GroupId): LeadershipChange[] {
     const found: LeadershipChange[] = [];
     for (const sequence of this.#ofGroup.get(group) ?? []) {
@@ -148,7 +163,7 @@ export class LeadershipHistory {
     return found.reverse();
   }
 
-  /** The change with this sequence; undefined for one that was dropped, or is to come. */
+  /** Returns the change with this sequence number, or undefined if it was evicted or does not exist yet. */
   at(sequence: number): LeadershipChange | undefined {
     return this.#changes.get(sequence);
   }
@@ -157,7 +172,10 @@ export class LeadershipHistory {
     return [...this.#changes.values()].reverse();
   }
 
-  /** The group is deleted: nothing more comes of it. What is known of it stays until it is the oldest. */
+  /**
+   * Drops the deduplication state of a deleted Raft group. Its changes remain in the history until they are
+   * evicted.
+   */
   groupDeleted(group: GroupId): void {
     this.#floors.delete(group);
   }

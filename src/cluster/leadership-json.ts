@@ -1,17 +1,19 @@
-/** The history of leadership as plain data, for snapshots of group 0: lists, as there are many. Pure. */
+/**
+ * Converts the leadership history to and from JSON for metadata snapshots. Each change is an array, to save space.
+ */
 
 import { invariant } from '../base/invariant.js';
 import { asGroupId } from '../raft/types.js';
 import { isLeadershipReport, type LeadershipChange } from './leadership-change.js';
 import { LeadershipHistory } from './leadership-history.js';
 
-/** The values of a change, in the order of `changeToJson`; null where there is none. */
+/** The fields of one change in the order written by `changeToJson`, with null for absent values. */
 type ChangeJson = readonly (string | number | null)[];
 
 export interface LeadershipHistoryJson {
   readonly last: number;
   readonly trimmed: number;
-  /** Pairs of group and term. */
+  /** Pairs of Raft group ID and highest evicted term. */
   readonly floors: readonly (readonly number[])[];
   readonly changes: readonly ChangeJson[];
 }
@@ -26,16 +28,22 @@ export function historyToJson(history: LeadershipHistory): LeadershipHistoryJson
   };
 }
 
-/** Reads what `historyToJson` made. Anything else breaks an invariant: its checksum was right. */
+/**
+ * Parses the output of `historyToJson`. Malformed input violates an invariant, because the checksum has already
+ * been verified.
+ */
 export function historyFromJson(json: unknown): LeadershipHistory {
-  invariant(typeof json === 'object' && json !== null, 'a history of leadership is whole');
+  invariant(typeof json === 'object' && json !== null, 'the leadership history must be an object');
   const { last, trimmed, floors, changes } = json as Readonly<Record<string, unknown>>;
-  invariant(Array.isArray(floors) && Array.isArray(changes), 'a history of leadership is whole');
+  invariant(
+    Array.isArray(floors) && Array.isArray(changes),
+    'the leadership history must contain the floors and changes arrays',
+  );
   return LeadershipHistory.of({
     lastSequence: count(last),
     trimmedSequence: count(trimmed),
     floors: floors.map((each: unknown) => {
-      invariant(Array.isArray(each), 'a floor is a pair');
+      invariant(Array.isArray(each), 'a leadership history floor must be an array');
       return [asGroupId(count(each[0])), count(each[1])] as const;
     }),
     changes: changes.map(changeFromJson),
@@ -52,7 +60,7 @@ function changeToJson(change: LeadershipChange): ChangeJson {
 }
 
 function changeFromJson(json: unknown): LeadershipChange {
-  invariant(Array.isArray(json), 'a change of leadership is a list');
+  invariant(Array.isArray(json), 'a leader change must be an array');
   const values: readonly unknown[] = json;
   const [sequence, topic, partition, group, term, leader, previousLeader, previousTerm, cause] = values;
   const optional = (at: number): unknown => values[at] ?? undefined;
@@ -69,13 +77,16 @@ function changeFromJson(json: unknown): LeadershipChange {
     commitUs: values[12],
     blockedUs: optional(13),
   };
-  invariant(isLeadershipReport(report) && typeof topic === 'string', 'a change of leadership is whole');
+  invariant(
+    isLeadershipReport(report) && typeof topic === 'string',
+    'a leader change must have valid fields',
+  );
   const wrote = optional(14);
   const firstWriteUs = wrote === undefined ? undefined : count(wrote);
   return { ...report, sequence: count(sequence), topic, partition: count(partition), firstWriteUs };
 }
 
 function count(json: unknown): number {
-  invariant(typeof json === 'number', 'a history of leadership is whole', { found: typeof json });
+  invariant(typeof json === 'number', 'expected a number in the leadership history', { found: typeof json });
   return json;
 }

@@ -1,34 +1,35 @@
-/** The next step from the members that a group has to those that it should have. Pure. */
+/** Chooses the next membership change that moves a Raft group toward its desired membership. */
 
 import type { Membership } from '../raft/membership.js';
 import type { BrokerId } from '../raft/types.js';
 
-/** What the leader of a group must know to take the step. */
+/** The leader's view of its Raft group's membership, replication progress and peer liveness. */
 export interface Members extends Membership {
   readonly leader: BrokerId;
-  /** True for a live learner that lacks little. */
+  /** Returns whether the learner is alive and caught up enough to be promoted. */
   isCaughtUp(learner: BrokerId): boolean;
   isAlive(broker: BrokerId): boolean;
 }
 
 export type NextChange =
   | { readonly kind: 'propose'; readonly membership: Membership }
-  /** The leader itself does not belong there: another voter, any of those that stay, must lead first. */
+  /** The leader must be removed, so it first transfers leadership to a voter that will remain. */
   | { readonly kind: 'handOver' }
-  /** A learner has to catch up, or a broker to come up. */
+  /** No change is possible until a learner catches up or a broker starts. */
   | { readonly kind: 'wait' }
   | { readonly kind: 'done' };
 
 /**
- * Chooses one change, of one voter at most (Ongaro's thesis section 4.1):
- * - Brokers that should not learn stop; those that are missing begin to, all at once.
- * - A voter that should not be one goes as soon as there are more voters than wanted, a dead one first, and
- *   one that is alive only when a wanted one votes already. So the group has no fewer voters than it had or
- *   will have, and the last old one does not go before a new one is there.
- * - Else a learner that has caught up becomes a voter.
- * - Last the order of preference is set right.
+ * Returns the next membership change, which adds or removes at most one voter (Ongaro's thesis, section 4.1). The
+ * first rule that applies is used:
+ * 1. Remove unwanted learners and add all missing brokers as learners, in one change.
+ * 2. If there are more voters than desired, remove an unwanted voter, preferring one that is down. A live voter is
+ *    removed only if a desired broker is already a voter. The voter count therefore never falls below both the
+ *    original and the desired count, and the last old voter stays until a new one is promoted.
+ * 3. Promote a learner that has caught up.
+ * 4. Reorder the voters by preference.
  *
- * @param desired - The voters that the group should have, in order of preference; at least one.
+ * @param desired - The desired voters in order of preference. Must not be empty.
  */
 export function nextChange(members: Members, desired: readonly BrokerId[]): NextChange {
   const { voters, learners } = members;
@@ -76,7 +77,7 @@ function removal(
     : undefined;
 }
 
-/** The wanted ones in order of preference, then those that are about to leave. */
+/** Orders voters by preference, with the voters that are to be removed last. */
 function inOrder(voters: readonly BrokerId[], desired: readonly BrokerId[]): readonly BrokerId[] {
   const wanted = desired.filter((id) => voters.includes(id));
   return [...wanted, ...voters.filter((id) => !desired.includes(id))];

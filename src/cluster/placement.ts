@@ -1,10 +1,10 @@
 /**
- * Chooses the replicas of new partitions. Pure.
+ * Assigns replicas to new partitions.
  *
- * The preferred leader is the live broker that is preferred leader least often; the others are chosen by racks
- * not used yet, then fewest replicas, then the order in which brokers were given, counted from the
- * leader on, so that equal brokers take turns. Of those chosen the one goes first that least often comes
- * after this leader: what a broker led falls to all others when it dies, not to one of them.
+ * The preferred leader is the live broker that is the preferred leader of the fewest partitions. Followers are
+ * chosen by unused rack, then by fewest replicas, then round-robin starting after the leader. The second replica is
+ * the follower that is least often second to this leader, so that a failed broker's leaderships spread over all
+ * other brokers.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -17,11 +17,14 @@ export interface Candidate {
   readonly alive: boolean;
   readonly leaderCount: number;
   readonly replicaCount: number;
-  /** Partitions that it is to lead, by the broker that comes after it; none where it is missing. */
+  /**
+   * For the partitions whose preferred leader is this broker, the number in which each other broker is the second
+   * replica.
+   */
   readonly heirs: ReadonlyMap<BrokerId, number>;
 }
 
-/** What each of `ids` holds by preference, in the given order. */
+/** Returns the placement candidate for each of `ids`, with its current replica and preferred leader counts. */
 export function candidatesOf(
   state: ClusterState,
   ids: readonly BrokerId[],
@@ -38,18 +41,20 @@ export function candidatesOf(
   }));
 }
 
-/**
- * @returns For each partition `replicationFactor` distinct brokers, the preferred leader first.
- */
+/** Returns `replicationFactor` distinct brokers for each new partition, with the preferred leader first. */
 export function placeReplicas(
   candidates: readonly Candidate[],
   partitionCount: number,
   replicationFactor: number,
 ): BrokerId[][] {
-  invariant(replicationFactor >= 1 && replicationFactor <= candidates.length, 'enough brokers', {
-    replicationFactor,
-    brokers: candidates.length,
-  });
+  invariant(
+    replicationFactor >= 1 && replicationFactor <= candidates.length,
+    'the replication factor must be between 1 and the number of brokers',
+    {
+      replicationFactor,
+      brokers: candidates.length,
+    },
+  );
   const loads = candidates.map((candidate, order) => ({
     ...candidate,
     heirs: new Map(candidate.heirs),
@@ -93,7 +98,7 @@ function placeOne(loads: Load[], replicationFactor: number): BrokerId[] {
   return [leader.id, ...inTurn(leader, chosen.slice(1))];
 }
 
-/** The followers, those first that come after this leader least often. */
+/** Orders the followers so that the one that is least often second to this leader comes first. */
 function inTurn({ heirs }: Load, followers: readonly Load[]): readonly BrokerId[] {
   const times = ({ id }: Load): number => heirs.get(id) ?? 0;
   const ids = followers.toSorted((a, b) => times(a) - times(b)).map(({ id }) => id);
@@ -102,10 +107,10 @@ function inTurn({ heirs }: Load, followers: readonly Load[]): readonly BrokerId[
   return ids;
 }
 
-/** The element that stands before all others; `compare` is that of a sort. */
+/** Returns the minimum element according to `compare`. */
 function first(loads: readonly Load[], compare: (a: Load, b: Load) => number): Load {
   let best: Load | undefined;
   for (const load of loads) if (best === undefined || compare(load, best) < 0) best = load;
-  invariant(best !== undefined, 'there is a broker left to choose');
+  invariant(best !== undefined, 'at least one candidate broker must remain');
   return best;
 }

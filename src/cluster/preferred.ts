@@ -1,8 +1,8 @@
 /**
- * Which broker should lead a group, and how far a cluster is from that. Pure.
+ * Computes preferred leaders and leader imbalance.
  *
- * The preferred leader is the first replica of the present assignment: as placement made it, or as a
- * reassignment named it. While one runs it is the first of those that are to be, as members move there too.
+ * The preferred leader is the first replica in a partition's assignment. During a reassignment, it is the first
+ * target replica.
  */
 
 import type { BrokerId, GroupId } from '../raft/types.js';
@@ -10,9 +10,9 @@ import type { PartitionAssignment } from './cluster-types.js';
 import { desiredMembers, type MembershipView, placeOf } from './desired.js';
 
 /**
- * Undefined for a group that is gone.
+ * Returns the preferred leader of a Raft group, or undefined if the group was deleted.
  *
- * @param voters - Those in force, as the leader knows them: they set the order for group 0.
+ * @param voters - The current voters as known to the leader. They determine the order for the metadata group.
  */
 export function preferredLeader(
   state: MembershipView,
@@ -24,14 +24,17 @@ export function preferredLeader(
   return assignment && placeOf(assignment)[0];
 }
 
-/** Of the partitions that a broker is the preferred leader of. */
+/** Counts of the partitions that have a given broker as their preferred leader. */
 export interface LeaderSpread {
   readonly preferred: number;
-  /** Those of them that another broker leads, or nobody. */
+  /** Number of those partitions that have another leader or no leader. */
   readonly ledElsewhere: number;
 }
 
-/** By preferred leader; brokers that are preferred for nothing are left out. Group 0 does not count. */
+/**
+ * Returns the partition counts for each preferred leader. Excludes the metadata group and brokers that are not a
+ * preferred leader.
+ */
 export function leaderSpread(
   assignments: Iterable<PartitionAssignment>,
   leaderOf: (group: GroupId) => BrokerId | undefined,
@@ -52,8 +55,8 @@ export function leaderSpread(
 }
 
 /**
- * The share of partitions that their preferred leader does not lead, in percent: 0 to 100, and 0 of none. For
- * one broker it is Kafka's figure, which `leader.imbalance.per.broker.percentage` bounds.
+ * Returns the percentage of partitions that are not led by their preferred leader, or 0 if there are no partitions.
+ * For a single broker, this is the ratio that Kafka compares with `leader.imbalance.per.broker.percentage`.
  */
 export function imbalancePercent(spreads: Iterable<LeaderSpread>): number {
   let preferred = 0;

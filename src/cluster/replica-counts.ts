@@ -1,4 +1,4 @@
-/** How many partitions each broker has, and by preference leads: counted as they come and go. Pure. */
+/** Incrementally maintained counts of the replicas and preferred leaderships of each broker. */
 
 import type { BrokerId } from '../raft/types.js';
 import type { PartitionAssignment } from './cluster-types.js';
@@ -12,12 +12,15 @@ export class ReplicaCounts {
     return this.#replicas.get(broker) ?? 0;
   }
 
-  /** Partitions that it is to lead. */
+  /** Returns the number of partitions whose preferred leader is `broker`. */
   leadersOf(broker: BrokerId): number {
     return this.#leaders.get(broker) ?? 0;
   }
 
-  /** The same by the broker that comes after it; none where it is missing. */
+  /**
+   * Counts the partitions whose preferred leader is `broker`, grouped by their second replica. Zero counts are
+   * omitted.
+   */
   heirsOf(broker: BrokerId): ReadonlyMap<BrokerId, number> {
     return this.#heirs.get(broker) ?? new Map<BrokerId, number>();
   }

@@ -1,38 +1,48 @@
 /**
- * What can be set for a topic: names, units, bounds and defaults. Pure.
+ * Topic configs: names, units, ranges and defaults.
  *
- * Names, units and defaults (but two) are Kafka's, with underscores for its points. A topic stores only what was set for
- * it, so that a default that changes in a later version changes for every topic that never asked for another.
+ * Names and units match Kafka's, with underscores in place of dots. All but two defaults also match. A topic stores
+ * only its overrides, so a default that changes in a later release applies to every topic that does not override
+ * it.
  */
 
 import { FEATURE_LEVEL_FIRST } from '../base/feature-level.js';
 import { BATCH_BYTES_MAX, BROKERS_MAX, INT32_MAX } from '../base/limits.js';
 
-/** No limit, for what is kept. */
+/** Config value that disables a retention limit. */
 export const UNLIMITED = -1;
 
-/** What one entry may be. Both bounds are inclusive. */
+/** The definition of one topic config. `min` and `max` are inclusive. */
 export interface TopicConfigRow {
   readonly unit: 'bytes' | 'ms' | 'replicas' | 'policy' | 'percent';
   readonly min: number;
   readonly max: number;
   readonly default: number;
-  /** The first release does not know it: it can be set from this feature level on. */
+  /** Minimum feature level at which the config can be set. Absent if the first release supports it. */
   readonly featureLevel?: number;
 }
 
 export const TOPIC_CONFIG = {
-  /** The oldest records of a partition are deleted while the rest still has as many bytes; -1 for never. */
+  /**
+   * Size limit of a partition. The oldest records are deleted as long as at least this many bytes remain. -1 means
+   * no limit.
+   */
   retention_bytes: { unit: 'bytes', min: UNLIMITED, max: Number.MAX_SAFE_INTEGER, default: UNLIMITED },
-  /** Records older than this are deleted, by their timestamp; -1 for never. 7 days. */
+  /** Maximum age of a record, based on its timestamp. -1 means no limit. Defaults to 7 days. */
   retention_ms: { unit: 'ms', min: UNLIMITED, max: Number.MAX_SAFE_INTEGER, default: 604_800_000 },
-  /** Size of one file of a partition's log on disk. Less than Kafka's 1 GiB: what is too old goes by whole files. */
+  /**
+   * Size of a log segment file. The default is below Kafka's 1 GiB, because disk space is reclaimed in whole
+   * segments.
+   */
   segment_bytes: { unit: 'bytes', min: 1_048_576, max: INT32_MAX, default: 67_108_864 },
-  /** Largest record batch that is accepted; the smallest that may be asked for is a batch's header. */
+  /** Maximum size of a record batch. The lowest allowed value is the size of a batch header. */
   max_message_bytes: { unit: 'bytes', min: 61, max: BATCH_BYTES_MAX, default: BATCH_BYTES_MAX },
-  /** Replicas that must be in sync for a produce with acks all; of a partition with fewer, all of them. */
+  /**
+   * Minimum number of in-sync replicas for a produce request with acks=all. Capped at the partition's replica
+   * count.
+   */
   min_insync_replicas: { unit: 'replicas', min: 1, max: BROKERS_MAX, default: 1 },
-  /** The offsets of a consumer group that has committed nothing for this long are deleted; -1 for never. */
+  /** Time after a consumer group's last commit at which its offsets expire. -1 means never. */
   offsets_retention_ms: {
     unit: 'ms',
     min: UNLIMITED,
@@ -40,9 +50,12 @@ export const TOPIC_CONFIG = {
     default: UNLIMITED,
     featureLevel: 2,
   },
-  /** What becomes of old records: see TOPIC_CHOICES. */
+  /** Whether old records are deleted, compacted or both. See `TOPIC_CHOICES`. */
   cleanup_policy: { unit: 'policy', min: 0, max: 2, default: 0, featureLevel: 2 },
-  /** How long a tombstone stays after what it deletes was cleaned away, for readers that have begun before. 1 day. */
+  /**
+   * Time to retain a tombstone after compaction has removed the records it deletes, so that consumers can still
+   * read it. Defaults to 1 day.
+   */
   delete_retention_ms: {
     unit: 'ms',
     min: 0,
@@ -50,19 +63,22 @@ export const TOPIC_CONFIG = {
     default: 86_400_000,
     featureLevel: 2,
   },
-  /** A partition is cleaned when this much of it is new. Kafka: `min.cleanable.dirty.ratio`, 0.5 for 50. */
+  /**
+   * Percentage of uncompacted data at which a partition is compacted. A value of 50 equals Kafka's
+   * `min.cleanable.dirty.ratio` of 0.5.
+   */
   min_cleanable_dirty_percent: { unit: 'percent', min: 0, max: 100, default: 50, featureLevel: 2 },
-  /** Records that are younger are not cleaned away. */
+  /** Minimum age of a record before log compaction can remove it. */
   min_compaction_lag_ms: { unit: 'ms', min: 0, max: Number.MAX_SAFE_INTEGER, default: 0, featureLevel: 2 },
-  /** Whose clock a record has its time from: see TOPIC_CHOICES. */
+  /** Whether the producer or the leader sets record timestamps. See `TOPIC_CHOICES`. */
   message_timestamp_type: { unit: 'policy', min: 0, max: 1, default: 0, featureLevel: 2 },
 } as const satisfies Record<string, TopicConfigRow>;
 
 /**
- * The entries that are a choice, and what each number stands for, in Kafka's words.
+ * Kafka's names for the values of enumerated configs. The stored value is the index in the list.
  *
- * - cleanup_policy: records that are too old or too many are deleted; the last one of each key stays; both.
- * - message_timestamp_type: the time of a record is that of its producer, or that at which the leader appended it.
+ * - cleanup_policy: delete records beyond the retention limits, retain the latest record for each key, or do both.
+ * - message_timestamp_type: use the producer's timestamp, or the time at which the leader appended the record.
  */
 export const TOPIC_CHOICES: Readonly<Partial<Record<string, readonly string[]>>> = {
   cleanup_policy: ['delete', 'compact', 'compact,delete'],
@@ -72,53 +88,56 @@ const DELETE = 0;
 const COMPACT = 1;
 const LOG_APPEND_TIME = 1;
 
-/** The number of a choice as Kafka's tools write it, several words in any order; undefined for anything else. */
+/**
+ * Converts the Kafka name of an enumerated value to its number, or returns undefined if it is invalid.
+ * Comma-separated words can be in any order.
+ */
 export function choiceOf(name: string, text: string): number | undefined {
   const words = text.split(',').map((word) => word.trim());
   const choice = TOPIC_CHOICES[name]?.indexOf(words.sort().join()) ?? -1;
   return choice < 0 ? undefined : choice;
 }
 
-/** Whether records have the time at which the leader appended them. */
+/** Returns whether the topic uses `LogAppendTime` timestamps. */
 export function hasAppendTimes({ message_timestamp_type: type }: TopicConfig): boolean {
   return type === LOG_APPEND_TIME;
 }
 
-/** Whether records may be deleted because they are old, or many. */
+/** Returns whether the cleanup policy includes `delete`, which enables size and time retention. */
 export function deletesOldRecords({ cleanup_policy: policy }: TopicConfig): boolean {
   return policy !== COMPACT;
 }
 
-/** Whether only the last record of each key is to stay, so that each needs one. */
+/** Returns whether the cleanup policy includes `compact`, which requires every record to have a key. */
 export function isCompacted({ cleanup_policy: policy }: TopicConfig): boolean {
   return policy !== DELETE;
 }
 
 export type TopicConfigName = keyof typeof TOPIC_CONFIG;
 
-/** All names, in the order in which they are stored and shown. */
+/** All topic config names, in storage and display order. */
 export const TOPIC_CONFIG_NAMES = Object.keys(TOPIC_CONFIG) as readonly TopicConfigName[];
 
-/** What was set for a topic; the rest has its default. */
+/** The configs set explicitly on a topic. Other configs use their defaults. */
 export type TopicOverrides = Readonly<Partial<Record<TopicConfigName, number>>>;
 
-/** What is in force for a topic. */
+/** The effective config of a topic: its overrides merged with the defaults. */
 export type TopicConfig = Readonly<Record<TopicConfigName, number>>;
 
-/** The name, written with underscores or as Kafka has it, with points; undefined for any other. */
+/** Resolves a config name written with underscores or with dots. Returns undefined if the name is unknown. */
 export function topicConfigName(text: string): TopicConfigName | undefined {
   const name = text.replaceAll('.', '_');
   return TOPIC_CONFIG_NAMES.find((known) => known === name);
 }
 
-/** What is wrong with a value; undefined when it is right. */
+/** Validates a config value. Returns an error message, or undefined if the value is valid. */
 export function topicConfigProblem(name: TopicConfigName, value: number): string | undefined {
   const { min, max }: TopicConfigRow = TOPIC_CONFIG[name];
   if (Number.isSafeInteger(value) && value >= min && value <= max) return undefined;
   return `must be an integer from ${String(min)} to ${String(max)}`;
 }
 
-/** What is in force, given what was set. */
+/** Returns the effective config by merging the overrides with the defaults. */
 export function configInForce(overrides: TopicOverrides): TopicConfig {
   const of = (name: TopicConfigName): number => overrides[name] ?? TOPIC_CONFIG[name].default;
   return {
@@ -136,7 +155,10 @@ export function configInForce(overrides: TopicOverrides): TopicConfig {
   };
 }
 
-/** `overrides` with the entries of `set`, without those of `reset`; in the one order, on every broker the same. */
+/**
+ * Returns `overrides` with `set` applied and `reset` removed. The key order is fixed, so that all brokers serialize
+ * it identically.
+ */
 export function altered(
   overrides: TopicOverrides,
   set: TopicOverrides,
@@ -150,7 +172,7 @@ export function altered(
   return after;
 }
 
-/** The feature level that a cluster must have for such overrides. */
+/** Returns the minimum feature level that these overrides require. */
 export function featureLevelOf(overrides: TopicOverrides): number {
   const rows = TOPIC_CONFIG_NAMES.filter((name) => overrides[name] !== undefined).map(
     (name): TopicConfigRow => TOPIC_CONFIG[name],
@@ -158,7 +180,7 @@ export function featureLevelOf(overrides: TopicOverrides): number {
   return Math.max(FEATURE_LEVEL_FIRST, ...rows.map(({ featureLevel = FEATURE_LEVEL_FIRST }) => featureLevel));
 }
 
-/** True for entries of known names with values within their bounds. */
+/** Returns whether `value` contains only known config names with values in range. */
 export function isTopicOverrides(value: unknown): value is TopicOverrides {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
   return Object.entries(value).every(

@@ -1,11 +1,12 @@
 /**
- * The identity of a topic, as its name may be given to another one. A UUID: that of the cluster, moved on by the number of
- * the group of partition 0, which is never used again. So every broker derives the same, and sees which topic is later.
- * Pure.
+ * Topic IDs, which distinguish a recreated topic from an earlier topic with the same name.
+ *
+ * A topic ID is the cluster's UUID plus the Raft group ID of partition 0. Raft group IDs are never reused, so every
+ * broker derives the same unique ID and can tell which of two topics is newer.
  */
 import { asGroupId, type GroupId } from '../raft/types.js';
 
-/** Hexadecimal digits that count, the last group of a UUID. */
+/** Number of hexadecimal digits in the last (node) field of a UUID, to which the Raft group ID is added. */
 const NODE_DIGITS = 12;
 const NODES = 16 ** NODE_DIGITS;
 
@@ -14,12 +15,15 @@ export function topicIdOf(clusterId: string, firstGroup: GroupId): string {
   return clusterId.slice(0, -NODE_DIGITS) + node.toString(16).padStart(NODE_DIGITS, '0');
 }
 
-/** The group of partition 0 of the topic with this identity, if it is one of this cluster. */
+/**
+ * Returns the Raft group ID of partition 0 for a topic ID. The result is meaningful only if the topic belongs to
+ * this cluster.
+ */
 export function firstGroupOf(clusterId: string, id: string): GroupId {
   return asGroupId((nodeOf(id) - nodeOf(clusterId) + NODES) % NODES);
 }
 
-/** True when `id` is of a topic that was created after the one of `than`, in the same cluster. */
+/** Returns whether topic `id` was created after topic `than` in the same cluster. */
 export function isLaterTopic(id: string, than: string): boolean {
   const ahead = (nodeOf(id) - nodeOf(than) + NODES) % NODES;
   return id.slice(0, -NODE_DIGITS) === than.slice(0, -NODE_DIGITS) && ahead > 0 && ahead < NODES / 2;

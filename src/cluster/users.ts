@@ -1,8 +1,8 @@
-/** The users of a cluster: what each may do, and the tokens by which brokers know them. Pure. */
+/** The users of a cluster, with their grants, tokens and quotas. */
 
 import { fieldsOf } from './json-fields.js';
 
-/** What can be granted; `RIGHT_ON` says on what. */
+/** The permissions that can be granted. `PERMISSION_RESOURCE_TYPE` gives the resource type of each. */
 export const RIGHTS = ['read', 'write', 'manage', 'use', 'monitor', 'admin'] as const;
 export type Right = (typeof RIGHTS)[number];
 
@@ -17,20 +17,20 @@ export const RIGHT_ON: Readonly<Record<Right, 'topic' | 'group' | 'cluster'>> = 
 
 export interface Grant {
   readonly right: Right;
-  /** Of topics or consumer groups: NAME, or PREFIX*. Empty for a right on the cluster. */
+  /** Topic or consumer group that the grant applies to, as NAME or PREFIX*. Empty for a cluster permission. */
   readonly name: string;
 }
 
-/** What is kept of a token; the token itself is known to its user alone. Bytes are in hex. */
+/** The stored hashes of a token, in hexadecimal. The token itself is never stored. */
 export interface TokenRecord {
   readonly sha256: string;
-  /** The verifier of SCRAM-SHA-256 (RFC 5802). */
+  /** The StoredKey of the SCRAM-SHA-256 credential (RFC 5802). */
   readonly storedKey: string;
   readonly serverKey: string;
   readonly createdMs: number;
 }
 
-/** By which people name a token. */
+/** Returns the short ID that identifies a token in the API and the CLI. */
 export function tokenId({ sha256 }: Pick<TokenRecord, 'sha256'>): string {
   return sha256.slice(0, TOKEN_ID_DIGITS);
 }
@@ -41,11 +41,11 @@ export interface User {
   readonly user: string;
   readonly grants: readonly Grant[];
   readonly tokens: readonly TokenRecord[];
-  /** What the user may write, and read, in a second at each broker; 0 for any number. */
+  /** Quota in bytes per second, applied per broker to produce and to fetch traffic. 0 means unlimited. */
   readonly bytesPerSecond: number;
 }
 
-/** True where a grant on `granted` holds for `name`. */
+/** Returns whether the grant pattern `granted` matches the resource `name`. */
 export function covers(granted: string, name: string): boolean {
   return granted.endsWith('*') ? name.startsWith(granted.slice(0, -1)) : granted === name;
 }
@@ -60,24 +60,24 @@ export function newUser(user: string): User {
 
 export class Users {
   readonly #of = new Map<string, User>();
-  /** Names by the SHA-256 of each token. */
+  /** User names keyed by the SHA-256 hash of each token. */
   readonly #byToken = new Map<string, string>();
 
   get size(): number {
     return this.#of.size;
   }
 
-  /** Undefined for one that was not added. */
+  /** Returns the user, or undefined if it does not exist. */
   get(user: string): User | undefined {
     return this.#of.get(user);
   }
 
-  /** Whose token has this SHA-256. */
+  /** Returns the name of the user that owns the token with this SHA-256 hash. */
   ofToken(sha256: string): string | undefined {
     return this.#byToken.get(sha256);
   }
 
-  /** In the order in which they were added. */
+  /** Iterates over the users in creation order. */
   [Symbol.iterator](): IterableIterator<User> {
     return this.#of.values();
   }
@@ -98,13 +98,13 @@ export class Users {
   }
 }
 
-/** True for what JSON made of a `Grant`. */
+/** Returns whether a parsed JSON value is a valid `Grant`. */
 export function isGrant(value: unknown): value is Grant {
   const { right, name, ...rest } = fieldsOf(value);
   return RIGHTS.some((known) => known === right) && typeof name === 'string' && isEmpty(rest);
 }
 
-/** True for what JSON made of a `TokenRecord`. */
+/** Returns whether a parsed JSON value is a valid `TokenRecord`. */
 export function isTokenRecord(value: unknown): value is TokenRecord {
   const { sha256, storedKey, serverKey, createdMs, ...rest } = fieldsOf(value);
   const isWhole = [sha256, storedKey, serverKey].every((hex) => typeof hex === 'string' && SHA256.test(hex));

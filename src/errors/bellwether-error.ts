@@ -1,31 +1,31 @@
 /**
- * The one error class, and the names of the one error table: every way in which Bellwether says no.
+ * Defines `BellwetherError`, the error class for every failure that Bellwether reports.
  *
- * Pure. The rows are in error-table.ts, their wire form (google.rpc.Status) is made in wire/status.ts, the
- * Maelstrom codes in bridge/maelstrom-errors.ts.
+ * The error reasons are listed in error-table.ts. wire/status.ts encodes an error as a google.rpc.Status, and
+ * bridge/maelstrom-errors.ts maps it to a Maelstrom error code.
  */
 import { ERROR_TABLE, type ErrorRow, type Outcome } from './error-table.js';
 
-/** What programs switch on. */
+/** Machine-readable error identifier, such as `NOT_LEADER`. Match on the reason instead of the message. */
 export type Reason = keyof typeof ERROR_TABLE;
 
-/** The broker to ask instead. */
+/** The current leader of a partition, included in an error so that the client can redirect the request. */
 export interface LeaderHint {
   readonly leader: string;
-  /** HOST:PORT for clients. */
+  /** Advertised client address of the leader, as HOST:PORT. */
   readonly address: string;
-  /** Term in which it leads; adopt the hint only when newer than what is known. */
+  /** Term (leader epoch) of the leader. Use the hint only if this term is newer than the term you already know. */
   readonly term: number;
 }
 
-/** True for a string that is a reason of the table. */
+/** Returns whether `text` is a known error reason. */
 export function isReason(text: string): text is Reason {
   return Object.hasOwn(ERROR_TABLE, text);
 }
 
 /**
- * The one error class, on brokers and in the SDK. `message` says what happened in this case; every
- * dynamic part of it stands in `metadata` too (AIP-193), so that programs never parse text.
+ * The error class used by brokers and by the SDK. `message` describes the specific failure. Every variable part of
+ * the message is also available in `metadata` (AIP-193), so applications never need to parse the message.
  */
 export class BellwetherError extends Error {
   readonly reason: Reason;
@@ -52,12 +52,12 @@ export class BellwetherError extends Error {
     return ERROR_TABLE[this.reason];
   }
 
-  /** Whether the write was applied. */
+  /** Whether the failed request took effect: `NOT_APPLIED`, `APPLIED` or `UNKNOWN`. */
   get outcome(): Outcome {
     return this.row.outcome;
   }
 
-  /** True when the same request can succeed later and sending it again cannot duplicate a write. */
+  /** Whether the request may succeed later and can be retried without duplicating a write. */
   get retryable(): boolean {
     const { retry } = this.row;
     return retry === 'same_broker' || retry === 'refresh_metadata';

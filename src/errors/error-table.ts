@@ -1,34 +1,34 @@
 /**
- * The rows of the error table: what each reason means, and what a caller may do about it.
+ * The error table: the gRPC code, outcome, retry class and description of each error reason.
  *
- * Pure. A test holds the rows and the page for people, docs/ERRORS.md, together.
+ * docs/ERRORS.md lists the same rows, and a test checks that the two match.
  */
 
-/** Whether the write was applied: the question that every error must answer. */
+/** Whether a failed request took effect. */
 export type Outcome = 'NOT_APPLIED' | 'UNKNOWN' | 'APPLIED';
 
 /**
- * What a caller may do with the same request.
- * - `never`: it will fail again until somebody changes something.
- * - `same_broker`: send it again to the same broker after a pause.
- * - `refresh_metadata`: find the leader first, then send it again.
- * - `unknown_outcome`: it may have been applied; only an idempotent request may be sent again.
+ * How a client may retry a failed request.
+ * - `never`: a retry fails in the same way until the cause is fixed.
+ * - `same_broker`: retry on the same broker after a backoff.
+ * - `refresh_metadata`: refresh metadata to find the leader, then retry.
+ * - `unknown_outcome`: the request may have been applied, so retry it only if it is idempotent.
  */
 export type RetryClass = 'never' | 'same_broker' | 'refresh_metadata' | 'unknown_outcome';
 
-/** One row of the table. */
+/** The definition of one error reason. */
 export interface ErrorRow {
   /** gRPC status code (google.rpc.Code). */
   readonly code: number;
   readonly outcome: Outcome;
   readonly retry: RetryClass;
-  /** What happened, as a sentence. */
+  /** Description of the error, as a sentence. */
   readonly meaning: string;
-  /** What to do next, as a sentence. */
+  /** Recommended action, as a sentence. */
   readonly action: string;
 }
 
-/** gRPC status codes by name (google.rpc.Code), so that this pure file needs no gRPC. */
+/** gRPC status codes by name (google.rpc.Code), defined here to avoid a dependency on the gRPC library. */
 export const GRPC_CODE = {
   CANCELLED: 1,
   INVALID_ARGUMENT: 3,
@@ -47,428 +47,434 @@ export const GRPC_CODE = {
   UNAUTHENTICATED: 16,
 } as const;
 
-/** The table. The key is the reason: what programs switch on, never on the text. */
+/** Error definitions, keyed by reason. Applications match on the reason and not on the text. */
 export const ERROR_TABLE = {
   INVALID_REQUEST: {
     code: GRPC_CODE.INVALID_ARGUMENT,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'A field of the request is missing or out of its bounds; metadata.field names it.',
-    action: 'Correct the field.',
+    meaning: 'A request field is missing or out of range. metadata.field names the field.',
+    action: 'Correct the field and retry.',
   },
   UNAUTHENTICATED: {
     code: GRPC_CODE.UNAUTHENTICATED,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The caller shows neither a token nor a certificate, or a token that the cluster does not know.',
-    action: 'Show a token (`bellwether token create`) that was not revoked, or a certificate.',
+    meaning: 'The client presented no token or certificate, or its token is invalid.',
+    action: 'Provide a valid token (`bellwether token create`) or a client certificate.',
   },
   PERMISSION_DENIED: {
     code: GRPC_CODE.PERMISSION_DENIED,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning:
-      'The user has no right to do this; metadata names the right, and on what. It may not exist either.',
-    action: 'Have an administrator grant the right (`bellwether grant`).',
+    meaning: 'The user lacks the permission named in the error metadata. The resource may or may not exist.',
+    action: 'Ask an administrator to grant the permission (`bellwether grant`).',
   },
   USER_NOT_FOUND: {
     code: GRPC_CODE.NOT_FOUND,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The cluster has no user of this name, or the user has no such token.',
-    action: 'Ask ListUsers (`bellwether user list`) for both.',
+    meaning: 'The user or token does not exist.',
+    action: 'List the users and their tokens with ListUsers (`bellwether user list`).',
   },
   USER_CHANGE_REFUSED: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'There are as many users, tokens or grants as there may be; the message says which.',
-    action: 'Remove those that nobody needs.',
+    meaning: 'The limit on users, tokens or grants has been reached. The message names the limit.',
+    action: 'Remove unused users, tokens or grants.',
   },
   RECORD_BATCH_TOO_LARGE: {
     code: GRPC_CODE.INVALID_ARGUMENT,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The batch is larger than the topic or a broker accepts; metadata has the size and the limit.',
+    meaning:
+      'The record batch exceeds the topic or broker limit. The error metadata has the size and the limit.',
     action: 'Send the records in smaller batches.',
   },
   CORRUPT_RECORD_BATCH: {
     code: GRPC_CODE.INVALID_ARGUMENT,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The bytes are not a valid Kafka v2 record batch: a length, count or checksum is wrong.',
-    action: 'Encode the batch again; look for damage on the way.',
+    meaning: 'The data is not a valid Kafka v2 record batch: a length, count or checksum is wrong.',
+    action: 'Encode the batch again, and check for corruption in transit.',
   },
   UNSUPPORTED_RECORD_BATCH: {
     code: GRPC_CODE.INVALID_ARGUMENT,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The batch is valid but uses a feature that this version does not serve.',
-    action: 'Send batches of format version 2, without transactions.',
+    meaning: 'The record batch is valid but uses a feature that this release does not support.',
+    action: 'Send non-transactional batches in message format v2.',
   },
   UNKNOWN_TOPIC_OR_PARTITION: {
     code: GRPC_CODE.NOT_FOUND,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'There is no such topic, or it has no such partition.',
-    action: 'Create the topic, or see with `bellwether metadata` which there are.',
+    meaning: 'The topic or partition does not exist.',
+    action: 'Create the topic, or list the existing topics with `bellwether metadata`.',
   },
   UNKNOWN_TOPIC_ID: {
     code: GRPC_CODE.NOT_FOUND,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning:
-      'The topic was deleted, and another one has its name: offsets of the old one mean nothing there.',
-    action: 'Read the new topic from its beginning; send records again, to the partitions that it has.',
+    meaning: 'The topic was deleted and recreated, so the topic ID and its offsets are stale.',
+    action: 'Consume the new topic from the beginning, or produce the records again to its partitions.',
   },
   GROUP_NOT_FOUND: {
     code: GRPC_CODE.NOT_FOUND,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The consumer group has no members, and has committed nothing.',
-    action: 'Ask ListGroups (`bellwether group list`) for the names.',
+    meaning: 'The consumer group has no members and no committed offsets.',
+    action: 'List the consumer groups with ListGroups (`bellwether group list`).',
   },
   TOPIC_ALREADY_EXISTS: {
     code: GRPC_CODE.ALREADY_EXISTS,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'A topic of this name exists.',
-    action: 'Use it, or choose another name.',
+    meaning: 'A topic with this name already exists.',
+    action: 'Use the existing topic, or choose another name.',
   },
   INVALID_REPLICATION_FACTOR: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning:
-      'There are fewer brokers than replicas asked for, or some have not joined yet: metadata names them.',
-    action: 'Ask for fewer replicas, or start more brokers.',
+      'The replication factor exceeds the number of available brokers. The error metadata lists any brokers that have not joined yet.',
+    action: 'Lower the replication factor, or start more brokers.',
   },
   BROKER_NOT_FOUND: {
     code: GRPC_CODE.NOT_FOUND,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The cluster has no broker of this name.',
-    action: 'Ask ListBrokers (`bellwether broker list`) for the names.',
+    meaning: 'No broker with this ID is registered in the cluster.',
+    action: 'List the brokers with ListBrokers (`bellwether broker list`).',
   },
   BROKER_ALREADY_EXISTS: {
     code: GRPC_CODE.ALREADY_EXISTS,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The cluster has a broker of this name.',
-    action: 'Use it, or choose another name.',
+    meaning: 'A broker with this ID already exists in the cluster.',
+    action: 'Use the existing broker, or choose another ID.',
   },
   BROKER_CHANGE_REFUSED: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The broker cannot be added, removed or replaced as the cluster is; the message says why.',
-    action: 'Do first what the message names, such as adding another broker.',
+    meaning:
+      'The broker cannot be added, removed or replaced in the current cluster state. The message gives the reason.',
+    action: 'Resolve the problem in the message, for example by adding another broker, and retry.',
   },
   REASSIGNMENT_REFUSED: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'A broker among the replicas asked for cannot hold one: it is unknown, or joins or leaves.',
-    action: 'Name active brokers; ListBrokers shows the status of each.',
+    meaning: 'A target broker cannot host a replica because it is unknown, joining or being removed.',
+    action: 'Specify only active brokers. ListBrokers shows the status of each broker.',
   },
   NO_REASSIGNMENT: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The partition is not being reassigned, so there is nothing to cancel.',
-    action: 'Ask ListReassignments what is under way.',
+    meaning: 'No reassignment is in progress for the partition.',
+    action: 'List the reassignments in progress with ListReassignments.',
   },
   NOT_LEADER: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'refresh_metadata',
-    meaning: 'This broker does not lead the partition; the hint names the one that does.',
-    action: 'Send the request to the broker in the hint, if its term is newer than the one you know.',
+    meaning: 'The broker is not the leader of the partition. The leader hint identifies the current leader.',
+    action: 'Retry on the broker in the leader hint, if its term is newer than the one you know.',
   },
   NO_LEADER: {
     code: GRPC_CODE.UNAVAILABLE,
     outcome: 'NOT_APPLIED',
     retry: 'refresh_metadata',
-    meaning: 'No leader is known: an election runs, or a quorum of the replicas is unreachable.',
-    action: 'Try again; if it lasts, start the brokers that are down.',
+    meaning:
+      'The partition has no known leader: an election is in progress, or a quorum of replicas is unreachable.',
+    action: 'Retry. If the error persists, restart the brokers that are down.',
   },
   NOT_ENOUGH_REPLICAS: {
     code: GRPC_CODE.UNAVAILABLE,
     outcome: 'NOT_APPLIED',
     retry: 'same_broker',
     meaning:
-      'Fewer replicas are in sync than the topic asks for, or the leader hears from no quorum of them.',
-    action: 'Try again; if it lasts, start the brokers that are down.',
+      'There are fewer in-sync replicas than min_insync_replicas, or the leader cannot reach a quorum.',
+    action: 'Retry. If the error persists, restart the brokers that are down.',
   },
   LEADERSHIP_LOST: {
     code: GRPC_CODE.ABORTED,
     outcome: 'UNKNOWN',
     retry: 'unknown_outcome',
-    meaning: 'The broker lost the leadership after it had appended the write, or before it answered.',
-    action: 'Read back, or send again if a duplicate does no harm.',
+    meaning: 'The broker lost leadership after it appended the write or before it could respond.',
+    action: 'Check whether the write was applied, or retry if a duplicate is acceptable.',
   },
   COMMIT_TIMEOUT: {
     code: GRPC_CODE.DEADLINE_EXCEEDED,
     outcome: 'UNKNOWN',
     retry: 'unknown_outcome',
-    meaning: 'The write was appended, but no quorum had it on disk before the deadline.',
-    action: 'Read back, or send again if a duplicate does no harm.',
+    meaning: 'The write was appended, but a quorum did not persist it before the deadline.',
+    action: 'Check whether the write was applied, or retry if a duplicate is acceptable.',
   },
   UNCOMMITTED_BYTES_EXCEEDED: {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'same_broker',
-    meaning: 'The partition holds as many uncommitted bytes as it may.',
-    action: 'Send again after a pause; send slower.',
+    meaning: 'The partition has reached its limit on uncommitted bytes.',
+    action: 'Retry after a backoff, and reduce the produce rate.',
   },
   BROKER_WRITE_BUFFER_FULL: {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'same_broker',
-    meaning: 'As many bytes of all partitions wait for the disk of the broker as may.',
-    action: 'Send again after a pause; send slower.',
+    meaning: "The broker's disk write buffer, which all partitions share, is full.",
+    action: 'Retry after a backoff, and reduce the produce rate.',
   },
   UNANSWERED_BYTES_EXCEEDED: {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'same_broker',
-    meaning: 'The broker holds as many bytes of unanswered writes as it may.',
-    action: 'Send again after a pause; send slower.',
+    meaning: 'The broker has reached its limit on bytes of in-flight produce requests.',
+    action: 'Retry after a backoff, and reduce the produce rate.',
   },
   TOO_MANY_STREAMS: {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'same_broker',
-    meaning: 'The broker serves as many streams of this kind as it may.',
-    action: 'End streams that nobody uses; open it again after a pause.',
+    meaning: 'The broker has reached its limit on open streams of this type.',
+    action: 'Close unused streams, and retry after a backoff.',
   },
   SEND_BUFFER_FULL: {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'same_broker',
-    meaning: 'The buffer of the producer is full, and as many sends wait for room as may.',
-    action: 'Await sends before further ones; see bufferBytes.',
+    meaning: 'The producer buffer is full and the limit on pending sends has been reached.',
+    action: 'Await pending sends before sending more records, or increase bufferBytes.',
   },
   SEND_TIMEOUT: {
     code: GRPC_CODE.DEADLINE_EXCEEDED,
     outcome: 'NOT_APPLIED',
     retry: 'same_broker',
-    meaning: 'The record waited in the producer until its deadline and was not sent.',
-    action: 'Send it again; if it lasts, send slower, or look whether the partition has a leader.',
+    meaning: 'The record expired in the producer buffer before it could be sent.',
+    action: 'Retry. If the error persists, reduce the produce rate or check that the partition has a leader.',
   },
   TOO_MANY_CONSUMER_GROUPS: {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The partition keeps the offsets of as many consumer groups as it may.',
-    action:
-      'Delete groups that nobody uses (`bellwether group delete`), or have them expire (offsets_retention_ms).',
+    meaning: 'The partition has reached its limit on consumer groups with committed offsets.',
+    action: 'Delete unused groups (`bellwether group delete`), or set offsets_retention_ms to expire them.',
   },
   TOO_MANY_READS: {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'same_broker',
-    meaning: 'As many linearizable reads of the partition wait for a quorum as may.',
-    action: 'Send again after a pause; send slower.',
+    meaning: 'The partition has reached its limit on pending linearizable reads.',
+    action: 'Retry after a backoff, and reduce the request rate.',
   },
   OFFSET_OUT_OF_RANGE: {
     code: GRPC_CODE.OUT_OF_RANGE,
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning:
-      'The offset is below the log start or beyond the log end; metadata has both and the high watermark.',
-    action: 'Ask for an offset between the two.',
+      'The offset is below the log start offset or above the log end offset. The error metadata has both offsets and the high watermark.',
+    action: 'Request an offset between the log start offset and the log end offset.',
   },
   OUT_OF_ORDER_SEQUENCE: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The batch does not follow the last one of its producer; metadata has the sequence expected.',
+    meaning: 'The batch has an out-of-order sequence number. The error metadata has the expected one.',
     action:
-      'Send the batches before it first; after one whose fate is unknown go on in the next epoch, from 0.',
+      'Send the earlier batches first. If the outcome of one is unknown, bump the producer epoch and restart at sequence 0.',
   },
   FENCED_PRODUCER: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The producer has written in a later epoch than that of the batch; metadata has it.',
-    action: 'Go on in the epoch after that, from sequence 0, or call InitProducer for a new producer id.',
+    meaning: 'The producer epoch of the batch is stale. The error metadata has the current epoch.',
+    action: 'Continue with the next epoch at sequence 0, or call InitProducer for a new producer ID.',
   },
   FENCED_TERM: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'refresh_metadata',
-    meaning: 'The term that the caller expected is not the current one; metadata has the current one.',
-    action: 'Look up the present leader, and decide again.',
+    meaning: 'The expected term (leader epoch) is not the current term, which is in the error metadata.',
+    action: 'Look up the current leader, and retry if the request is still needed.',
   },
   FENCED_GENERATION: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The consumer group has a later generation in the partition; metadata has the stored one.',
+    meaning:
+      'The consumer group generation is stale. The error metadata has the generation stored in the partition.',
     action:
-      'Stop reading: another member has taken over, or an operator has reset the offset. Then join anew.',
+      'Stop consuming and rejoin the group. Another member owns the partition, or an operator reset the offset.',
   },
   TARGET_NOT_ELIGIBLE: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The broker that should lead cannot: it has no replica, is unreachable, or is the failed one.',
-    action: 'Name another target, or none.',
+    meaning:
+      'The target broker cannot become leader: it has no replica, is unreachable, or is the failed leader.',
+    action: 'Choose another target broker, or omit the target.',
   },
   HISTORY_TRIMMED: {
     code: GRPC_CODE.OUT_OF_RANGE,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'Changes behind the position asked for are not kept any more; metadata says which are.',
-    action: 'Watch on behind the position that the message names; ListFailovers has what is left of before.',
+    meaning:
+      'The requested part of the leadership history is no longer retained. The error metadata shows where the retained history starts.',
+    action:
+      'Restart the watch after the sequence number in this error. ListFailovers returns any earlier changes that remain.',
   },
   WATCH_TOO_SLOW: {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The caller of a watch did not read, and changes that it missed are not kept any more.',
-    action: 'Read faster; watch on behind the position that the message names.',
+    meaning: 'The client read the watch too slowly, and the leader changes it missed are no longer retained.',
+    action: 'Restart the watch after the sequence number in this error, and read it faster.',
   },
   TOO_MANY_WATCHES: {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'refresh_metadata',
-    meaning: 'The broker serves as many watches as it may.',
-    action: 'Watch at another broker; end watches that nobody reads.',
+    meaning: 'The broker has reached its limit on open watches.',
+    action: 'Open the watch on another broker, or close unused watches.',
   },
   TRANSFER_ABORTED: {
     code: GRPC_CODE.UNAVAILABLE,
     outcome: 'NOT_APPLIED',
     retry: 'same_broker',
-    meaning: 'No follower caught up in the time allowed; the old leader goes on.',
-    action: 'Try again, allow more time, or name another target.',
+    meaning:
+      'The leadership transfer was aborted because no follower caught up in time. The leader is unchanged.',
+    action: 'Retry, increase the timeout, or choose another target broker.',
   },
   SHUTTING_DOWN: {
     code: GRPC_CODE.UNAVAILABLE,
     outcome: 'NOT_APPLIED',
     retry: 'refresh_metadata',
-    meaning: 'The broker is stopping.',
-    action: 'Ask another broker.',
+    meaning: 'The broker is shutting down.',
+    action: 'Retry on another broker.',
   },
   STORAGE_FAILED: {
     code: GRPC_CODE.UNAVAILABLE,
     outcome: 'UNKNOWN',
     retry: 'unknown_outcome',
-    meaning: 'The disk of the broker failed; it stops voting and leading until it is restarted.',
-    action: 'Ask another broker; look at the disk before restarting this one.',
+    meaning: "The broker's disk failed. The broker does not vote or lead until it is restarted.",
+    action: 'Use another broker. Check the disk before you restart the failed broker.',
   },
   DISK_FULL: {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'same_broker',
-    meaning: 'The disk of the broker has no room for records but what is kept in reserve; reads go on.',
-    action: 'Delete records or topics, keep less of them, or free the disk: writes go on by themselves then.',
+    meaning: "The broker's disk is full except for reserved space. Reads are still served.",
+    action:
+      'Delete records or topics, lower retention, or free disk space. Writes then resume automatically.',
   },
   STORAGE_CORRUPT: {
     code: GRPC_CODE.DATA_LOSS,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The journal is damaged before its end; the message names the file and the position.',
-    action: 'Keep the folder and replace the broker; never use an older copy, which has forgotten promises.',
+    meaning: 'The journal is corrupt before its tail. The message gives the file and position.',
+    action:
+      'Keep the data directory and replace the broker. Never restore an older copy, because it lacks later votes and acknowledged writes.',
   },
   DATA_DIRECTORY_UNUSABLE: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning:
-      'The data folder cannot be created, read or written, or holds what another release wrote and this one does not know.',
+      'The data directory cannot be created, read or written, or it uses a format that this release does not support.',
     action:
-      'Check the path, its permissions and the free space; or start the release that wrote it, or a later one.',
+      'Check the path, permissions and free space. For an unsupported format, run the release that wrote it or a later one.',
   },
   DATA_DIRECTORY_IN_USE: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'Another running broker uses the data folder.',
-    action: 'Stop that broker, or choose another folder.',
+    meaning: 'Another running broker is using the data directory.',
+    action: 'Stop the other broker, or choose another data directory.',
   },
   DATA_DIRECTORY_MISMATCH: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The data folder belongs to another broker or another cluster.',
-    action: 'Choose the folder of this broker, or an empty one.',
+    meaning: 'The data directory belongs to another broker or another cluster.',
+    action: "Use this broker's own data directory, or an empty one.",
   },
   ADDRESS_UNAVAILABLE: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The broker cannot listen on the address: it is in use, or not of this machine.',
-    action: 'Stop what uses the port, or choose another.',
+    meaning: 'The broker cannot listen on the address because it is in use or is not a local address.',
+    action: 'Stop the process that uses the port, or choose another address.',
   },
   TLS_FILES_UNUSABLE: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'A certificate or key for TLS cannot be read, or those that were given do not fit together.',
-    action: 'Correct the file that the message names.',
+    meaning: 'A TLS certificate or key cannot be read, or the files do not match each other.',
+    action: 'Correct the file named in the message.',
   },
   CERTIFICATE_REFUSED: {
     code: GRPC_CODE.UNAUTHENTICATED,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning:
-      'The other broker does not take this one for who it says it is, by the certificate that it shows.',
+    meaning: "A peer rejected this broker's certificate because it does not prove the broker's identity.",
     action:
-      'Give it a certificate of its own (`bellwether certs broker`), signed by the CA of the others; `bellwether certs check` says what they think of it.',
+      "Issue the broker its own certificate from the cluster's CA (`bellwether certs broker`), and verify it with `bellwether certs check`.",
   },
   CLUSTER_MISMATCH: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning:
-      'The other broker is of another cluster, is not the one meant, lost its disk, was removed, runs elsewhere, or runs too old a release.',
+      'A broker belongs to another cluster, has an unexpected ID, lost its disk, was removed, is already running elsewhere, or runs a release that is too old.',
     action:
-      'Check --peers and --data of both brokers; after a lost disk, run `bellwether broker replace ID`.',
+      'Check --peers and --data on both brokers. If a disk was lost, run `bellwether broker replace ID`.',
   },
   FEATURE_LEVEL_TOO_LOW: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning:
-      'An older release may still be part of the cluster, and would not understand what was asked for.',
-    action:
-      'Upgrade all brokers, and try again once the feature level has risen; `bellwether health` shows it.',
+      'The request needs a higher feature level. The cluster may still have brokers on an older release.',
+    action: 'Upgrade all brokers, and retry after `bellwether health` shows the new feature level.',
   },
   CONNECTION_FAILED: {
     code: GRPC_CODE.UNAVAILABLE,
     outcome: 'NOT_APPLIED',
     retry: 'refresh_metadata',
-    meaning: 'No connection to the broker could be made, or it refused the request unread: it was not run.',
-    action: 'Check that the broker runs, and --bootstrap.',
+    meaning: 'The client could not connect, or the broker rejected the request before processing it.',
+    action: 'Check that the broker is running and that --bootstrap is correct.',
   },
   CONNECTION_LOST: {
     code: GRPC_CODE.UNAVAILABLE,
     outcome: 'UNKNOWN',
     retry: 'unknown_outcome',
-    meaning: 'The connection broke while the request was under way.',
-    action: 'Read back, or send again if a duplicate does no harm.',
+    meaning: 'The connection was lost while the request was in flight.',
+    action: 'Check whether the write was applied, or retry if a duplicate is acceptable.',
   },
   REQUEST_TIMEOUT: {
     code: GRPC_CODE.DEADLINE_EXCEEDED,
     outcome: 'UNKNOWN',
     retry: 'unknown_outcome',
-    meaning: 'No answer came before the deadline of the request.',
-    action: 'Read back, or send again if a duplicate does no harm.',
+    meaning: 'The request timed out before a response arrived.',
+    action: 'Check whether the write was applied, or retry if a duplicate is acceptable.',
   },
   CLIENT_CLOSED: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The client or the producer was closed before the request was sent.',
-    action: 'Open another client, or close this one later: flush() and close() of a producer wait for all.',
+    meaning: 'The client or producer was closed before the request was sent.',
+    action:
+      "Create a new client, or close this one later. A producer's flush() and close() wait for pending sends.",
   },
   INTERNAL: {
     code: GRPC_CODE.INTERNAL,
     outcome: 'UNKNOWN',
     retry: 'unknown_outcome',
-    meaning: 'A defect in Bellwether.',
-    action: 'Report it with the log of the broker.',
+    meaning: 'An internal error occurred in Bellwether.',
+    action: 'Report the bug and include the broker log.',
   },
 } as const satisfies Record<string, ErrorRow>;

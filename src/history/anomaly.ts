@@ -1,69 +1,69 @@
-/** What can be wrong with a history, by the names of Jepsen's Kafka checker, and the list of what was found. */
+/** The anomalies that the history checker detects, named as in Jepsen's Kafka checker, and a collector for them. */
 import type { Operation } from './types.js';
 
 /**
- * Every kind of anomaly, the gravest first. Names and meanings as in jepsen.tests.kafka, except that
- * `unseen` leaves out what is a `lost-write` already, and for the last two, which are ours.
+ * All anomaly kinds, most severe first. Names and meanings follow jepsen.tests.kafka, with two differences:
+ * `unseen` excludes values reported as `lost-write`, and the last two kinds are specific to Bellwether.
  */
 export const ANOMALY_KINDS = [
-  /** An acknowledged value at or below the highest offset read of its key was never read. */
+  /** An acknowledged value was never read, although its offset or a later offset of the same key was read. */
   'lost-write',
-  /** One offset showed more than one value, to readers or to the acknowledged sender. */
+  /** Polls or acknowledgements reported different values for the same offset. */
   'inconsistent-offsets',
   /** One value was read at more than one offset. */
   'duplicate',
-  /** A value was read whose sender had been told that it was not appended (Adya's aborted read). */
+  /** A value was read although its send definitely failed (Adya's aborted read). */
   'G1a',
-  /** An acknowledged value above everything read, or of unknown offset, was not read by the end. */
+  /** An acknowledged value was never read, and its offset is unknown or above the highest offset read. */
   'unseen',
-  /** A poll began after a record that the process had not read yet. */
+  /** A poll skipped a record that the process had not read yet. */
   'poll-skip',
-  /** A poll began at or before the last record that the process had read. */
+  /** A poll started at or before the last offset that the process had read. */
   'nonmonotonic-poll',
-  /** Two neighbours in one poll leave out a record between them. */
+  /** A record was skipped between two adjacent records of one poll. */
   'int-poll-skip',
-  /** Two neighbours in one poll stand still or go back. */
+  /** The offsets of two adjacent records of one poll did not increase. */
   'int-nonmonotonic-poll',
-  /** A process's send is in the log at or before one that it had seen acknowledged earlier. */
+  /** A send was stored at or before the offset of an earlier acknowledged send from the same process. */
   'nonmonotonic-send',
-  /** A value acknowledged at one offset was read, but only elsewhere. */
+  /** A value was read only at offsets other than its acknowledged offset. */
   'wrong-offset',
-  /** A value was read that nobody sent to this key. */
+  /** A value was read that was never sent to this key. */
   'phantom',
 ] as const;
 
 export type AnomalyKind = (typeof ANOMALY_KINDS)[number];
 
-/** Anomalies of one kind that are reported in full, at most; the rest are only counted. */
+/** Maximum number of anomalies of each kind that are reported in detail. Further anomalies are only counted. */
 export const ANOMALIES_PER_KIND_MAX = 10;
 
-/** Offsets, values and operations named by one anomaly, at most, of each. */
+/** Maximum length of each list of offsets, values and operations in an anomaly. */
 export const WITNESSES_MAX = 8;
 
-/** What an anomaly is about. */
+/** The details of an anomaly. */
 export interface Evidence {
   readonly key: string;
   readonly offsets: readonly number[];
   readonly values: readonly number[];
-  /** Those that contradict each other. */
+  /** The operations that contradict each other. */
   readonly operations: readonly Operation[];
-  /** One sentence for people. */
+  /** Human-readable description of the anomaly. */
   readonly text: string;
 }
 
-/** One contradiction in a history. */
+/** A consistency violation found in a history. */
 export interface Anomaly extends Evidence {
   readonly kind: AnomalyKind;
 }
 
-/** How many anomalies of each kind there are. */
+/** Number of anomalies of each kind. */
 export type AnomalyCounts = Readonly<Record<AnomalyKind, number>>;
 
-/** Collects anomalies, a bounded number of each kind, and counts all. */
+/** Counts all anomalies and stores a limited number of examples of each kind. */
 export class Findings {
   readonly #found = new Map<AnomalyKind, { count: number; readonly examples: Anomaly[] }>();
 
-  /** `evidence` is only asked for while there is room for it. */
+  /** Counts an anomaly. Calls `evidence` only if the example limit for this kind has not been reached. */
   add(kind: AnomalyKind, evidence: () => Evidence): void {
     let found = this.#found.get(kind);
     if (found === undefined) this.#found.set(kind, (found = { count: 0, examples: [] }));
@@ -71,7 +71,7 @@ export class Findings {
     if (found.examples.length < ANOMALIES_PER_KIND_MAX) found.examples.push({ kind, ...bounded(evidence()) });
   }
 
-  /** The gravest kind first. */
+  /** The stored anomalies, most severe kind first. */
   get anomalies(): Anomaly[] {
     return ANOMALY_KINDS.flatMap((kind) => this.#found.get(kind)?.examples ?? []);
   }

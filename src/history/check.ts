@@ -1,6 +1,6 @@
 /**
- * Checks what clients saw of a log against what a log promises, after Jepsen's checker of Kafka-like
- * systems (jepsen.tests.kafka). Knows nothing of the system: it serves a simulation and a real cluster alike.
+ * Checks a history of client operations against the guarantees of a log, in the manner of Jepsen's Kafka checker
+ * (jepsen.tests.kafka). It uses only client observations, so it works for both the simulator and a real cluster.
  */
 import { type Anomaly, type AnomalyCounts, Findings } from './anomaly.js';
 import { checkFates } from './fates.js';
@@ -9,28 +9,30 @@ import { checkPollOrder } from './poll-order.js';
 import { checkSendOrder } from './send-order.js';
 import type { Operation } from './types.js';
 
-/** The verdict on a history. */
+/** The result of checking a history. */
 export interface HistoryReport {
-  /** The gravest kind first, at most `ANOMALIES_PER_KIND_MAX` of each; empty when all is well. */
+  /**
+   * Up to `ANOMALIES_PER_KIND_MAX` anomalies of each kind, most severe kind first. Empty if the history is valid.
+   */
   readonly anomalies: readonly Anomaly[];
-  /** All anomalies, those beyond the bound included. */
+  /** Total number of anomalies of each kind, including those omitted from `anomalies`. */
   readonly counts: AnomalyCounts;
-  /** Sends that were acknowledged. */
+  /** Number of acknowledged sends. */
   readonly acknowledged: number;
-  /** Different values read. */
+  /** Number of distinct values read. */
   readonly read: number;
-  /** Sends of unknown outcome. */
+  /** Number of sends with an unknown outcome. */
   readonly unknown: number;
-  /** Acknowledged values that nobody read. */
+  /** Number of acknowledged values that were never read. */
   readonly unread: number;
 }
 
 /**
- * Looks for every anomaly of `ANOMALY_KINDS`. A history is judged whole: unless every key was read to its
- * end after the last send, `unseen` only says that it was not. Linear in operations and records, except
- * that the offsets of a key in which a reader met a gap are sorted once.
+ * Checks a complete history for every anomaly in `ANOMALY_KINDS`. `unseen` is meaningful only if every key was read
+ * to its end after the last send. Runs in time linear in the operations and records, plus one sort of the offsets
+ * of each key in which a poll found a gap.
  *
- * @throws InvariantError when two sends to one key have the same value: such a history proves nothing.
+ * @throws InvariantError if two sends to one key have the same value, which makes the history ambiguous.
  */
 export function checkHistory(operations: Iterable<Operation>): HistoryReport {
   const findings = new Findings();
@@ -54,7 +56,7 @@ export function checkHistory(operations: Iterable<Operation>): HistoryReport {
   };
 }
 
-/** The report for people, a line for each anomaly; one line when there is none. */
+/** Formats a report as a summary line followed by one line per anomaly. */
 export function describeReport(report: HistoryReport): string {
   const { anomalies, counts, acknowledged, read, unknown, unread } = report;
   const summary = `${acknowledged} acknowledged, ${read} read, ${unknown} of unknown outcome, ${unread} unread`;
@@ -66,7 +68,7 @@ export function describeReport(report: HistoryReport): string {
   ].join('\n');
 }
 
-/** One value for each offset and one offset for each value: inconsistent-offsets and duplicate. */
+/** Checks that offsets and values map one to one. Reports `inconsistent-offsets` and `duplicate`. */
 function checkPlaces(history: KeyHistory, findings: Findings): void {
   const { key } = history;
   for (const [offset, sightings] of history.disputed) {
@@ -77,7 +79,7 @@ function checkPlaces(history: KeyHistory, findings: Findings): void {
         offsets: [offset],
         values,
         operations: sightings.map(({ operation }) => operation),
-        text: `offset ${offset} of ${key} was seen with the values ${values.join(', ')}`,
+        text: `offset ${offset} of ${key} was observed with different values: ${values.join(', ')}`,
       };
     });
   }
@@ -89,7 +91,7 @@ function checkPlaces(history: KeyHistory, findings: Findings): void {
         offsets,
         values: [value],
         operations: sightings.map(({ operation }) => operation),
-        text: `value ${value} of ${key} was read at the offsets ${offsets.join(', ')}`,
+        text: `value ${value} of ${key} was read at multiple offsets: ${offsets.join(', ')}`,
       };
     });
   }

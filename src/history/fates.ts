@@ -1,9 +1,9 @@
-/** What became of each value that was sent: lost-write, unseen, G1a and wrong-offset; and phantom. */
+/** Compares send outcomes with reads. Reports `lost-write`, `unseen`, `G1a`, `wrong-offset` and `phantom`. */
 import type { Findings } from './anomaly.js';
 import type { KeyHistory } from './key-history.js';
 import type { Send } from './types.js';
 
-/** Checks every value of a key against what was promised to its sender. */
+/** Checks that the values read from a key are consistent with the outcomes of its sends. */
 export function checkFates(history: KeyHistory, findings: Findings): void {
   for (const send of history.sends) {
     if (send.outcome === 'ok') checkAcknowledged(history, send, findings);
@@ -35,7 +35,7 @@ function checkAcknowledged(history: KeyHistory, send: Send, findings: Findings):
     operations: [send],
     text:
       `value ${value} of ${key} was acknowledged ${where} and never read` +
-      (isLost ? `, though offsets up to ${history.highestRead} were` : ''),
+      (isLost ? `, although offsets up to ${history.highestRead} were read` : ''),
   }));
 }
 
@@ -53,7 +53,7 @@ function checkFailed(history: KeyHistory, send: Send, findings: Findings): void 
     offsets: [read.offset],
     values: [value],
     operations: [send, read.operation],
-    text: `value ${value} of ${key} was read at offset ${read.offset}, though its sender was told that it failed`,
+    text: `value ${value} of ${key} was read at offset ${read.offset}, although its send was reported as failed`,
   }));
 }
 
@@ -66,7 +66,7 @@ function checkPhantoms(history: KeyHistory, findings: Findings): void {
       offsets: [offset],
       values: [value],
       operations: [operation],
-      text: `value ${value} was read at offset ${offset} of ${key}, and nobody sent it there`,
+      text: `value ${value} was read at offset ${offset} of ${key} but was never sent to that key`,
     }));
   }
 }

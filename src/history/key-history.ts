@@ -1,33 +1,33 @@
-/** The history of one key, sorted and indexed: who sent what, and where each value was seen. */
+/** Indexes the history of one key by value and by offset. */
 import { invariant } from '../base/invariant.js';
 import { WITNESSES_MAX } from './anomaly.js';
 import type { Assign, Operation, Poll, Send } from './types.js';
 
-/** A value at an offset, and the first operation that saw it there. */
+/** A value at an offset, and the first operation that observed it there. */
 export interface Sighting {
   readonly offset: number;
   readonly value: number;
   readonly operation: Send | Poll;
 }
 
-/** Everything that happened to one key. */
+/** All operations on one key. */
 export class KeyHistory {
   readonly key: string;
-  /** In the order of the history. */
+  /** All sends, in history order. */
   readonly sends: Send[] = [];
-  /** Successful polls, and the assigns between them, in the order of the history. */
+  /** Successful polls and assign operations, in history order. */
   readonly reads: (Poll | Assign)[] = [];
   readonly sendOf = new Map<number, Send>();
-  /** First sighting of each value by a poll. */
+  /** The first observation of each value by a poll. */
   readonly readOf = new Map<number, Sighting>();
-  /** First sighting of each offset, by a poll or by the sender to whom it was acknowledged. */
+  /** The first observation of each offset, by a poll or an acknowledged send. */
   readonly sightingAt = new Map<number, Sighting>();
-  /** Values read at more than one offset: one sighting for each offset, at most `WITNESSES_MAX`. */
+  /** Values read at more than one offset, with one observation per offset, up to `WITNESSES_MAX`. */
   readonly repeated = new Map<number, Sighting[]>();
-  /** Offsets with more than one value: one sighting for each value, at most `WITNESSES_MAX`. */
+  /** Offsets observed with more than one value, with one observation per value, up to `WITNESSES_MAX`. */
   readonly disputed = new Map<number, Sighting[]>();
   readonly known = new KnownOffsets(() => this.sightingAt.keys());
-  /** -1 while nothing was read. */
+  /** Highest offset read, or -1 if nothing was read. */
   highestRead = -1;
 
   constructor(key: string) {
@@ -42,7 +42,7 @@ export class KeyHistory {
 
   #addSend(send: Send): void {
     const { key, value, offset } = send;
-    invariant(!this.sendOf.has(value), 'a value is sent to a key once', { key, value });
+    invariant(!this.sendOf.has(value), 'a value must be sent to a key only once', { key, value });
     this.sendOf.set(value, send);
     this.sends.push(send);
     if (send.outcome === 'ok' && offset !== undefined) this.#seeOffset({ offset, value, operation: send });
@@ -53,7 +53,7 @@ export class KeyHistory {
     for (const [offset, value] of poll.records) {
       if (offset > this.highestRead) this.highestRead = offset;
       const first = this.readOf.get(value);
-      // What was read before at the same place, and nothing else there, adds nothing.
+      // Skip a repeated read of the same value at the same offset.
       if (first?.offset === offset && this.sightingAt.get(offset)?.value === value) continue;
       const sighting = { offset, value, operation: poll };
       if (first === undefined) this.readOf.set(value, sighting);
@@ -70,7 +70,7 @@ export class KeyHistory {
   }
 }
 
-/** Adds `next` to the sightings that contradict `first`, unless it says the same as one of them. */
+/** Records `next` as conflicting with `first`, unless an equivalent observation is already recorded. */
 function note(
   conflicts: Map<number, Sighting[]>,
   id: number,
@@ -84,7 +84,7 @@ function note(
   else if (sightings.length < WITNESSES_MAX && !sightings.some(isSame)) sightings.push(next);
 }
 
-/** The history of each key, in the order in which the keys first occur. */
+/** Groups operations by key, in order of each key's first occurrence. */
 export function historiesByKey(operations: Iterable<Operation>): KeyHistory[] {
   const byKey = new Map<string, KeyHistory>();
   for (const operation of operations) {
@@ -95,20 +95,22 @@ export function historiesByKey(operations: Iterable<Operation>): KeyHistory[] {
   return [...byKey.values()];
 }
 
-/** The offsets of a log that are known to hold a record. */
+/** The offsets of a log that are known to contain a record. */
 class KnownOffsets {
   readonly #offsets: () => Iterable<number>;
-  /** Ascending, without repetition; made when first needed, as a history without gaps never asks. */
+  /** Distinct offsets in ascending order. Computed lazily, because a history without gaps never needs them. */
   #sorted: Float64Array | undefined;
 
-  /** `offsets` is read once, at the first question. */
+  /** `offsets` is called once, on first use. */
   constructor(offsets: () => Iterable<number>) {
     this.#offsets = offsets;
   }
 
-  /** How many lie between two offsets, both exclusive, and the first of them, at most `firstMax`. */
+  /**
+   * Returns the number of known offsets strictly between `after` and `before`, and the first `firstMax` of them.
+   */
   between(after: number, before: number, firstMax: number): { count: number; first: number[] } {
-    // Neighbours: the one case that is common, answered without sorting.
+    // Fast path: adjacent offsets are the common case and need no sorting.
     if (before - after <= 1) return { count: 0, first: [] };
     this.#sorted ??= Float64Array.from(this.#offsets()).sort();
     const start = lowerBound(this.#sorted, after + 1);
@@ -120,7 +122,7 @@ class KnownOffsets {
   }
 }
 
-/** Index of the first element that is not below `bound`. */
+/** Returns the index of the first element that is at least `bound`. */
 function lowerBound(sorted: Float64Array, bound: number): number {
   let low = 0;
   let high = sorted.length;

@@ -1,25 +1,25 @@
-/** Each process reads every record once and in order: the four anomalies within and between polls. */
+/** Checks that each process reads every record once and in order, both within a poll and across polls. */
 import { type Findings, WITNESSES_MAX } from './anomaly.js';
 import type { KeyHistory } from './key-history.js';
 import type { Poll, ReadRecord } from './types.js';
 
-/** The record before a record, with the poll that returned it. */
+/** The last record that a process read, and the poll that returned it. */
 interface Place {
   readonly offset: number;
-  /** Undefined for the place before the first record asked for. */
+  /** The record's value. Undefined for the initial position, before any record is read. */
   readonly value: number | undefined;
   readonly poll: Poll;
 }
 
-/** Names of the anomalies between two polls, and inside one. */
+/** Anomaly kinds for violations between two polls. `INSIDE` has the kinds for violations within one poll. */
 const BETWEEN = { skip: 'poll-skip', nonmonotonic: 'nonmonotonic-poll' } as const;
 const INSIDE = { skip: 'int-poll-skip', nonmonotonic: 'int-nonmonotonic-poll' } as const;
 
 /**
- * Checks the polls of each process.
+ * Checks the order of the records that each process polled.
  *
- * A gap counts only when something is known to be in it. The first poll after the beginning or an assign
- * must begin where it asked to.
+ * A gap is an anomaly only if a record is known to exist in it. The first poll of a process, and the first poll
+ * after an assign, must start at the requested offset.
  */
 export function checkPollOrder(history: KeyHistory, findings: Findings): void {
   const lastOf = new Map<number, Place>();
@@ -57,7 +57,7 @@ function checkStep(
     values: last.value === undefined ? [value] : [last.value, value],
     operations: last.poll === poll ? [poll] : [last.poll, poll],
   };
-  const before = last.value === undefined ? `asking from ${last.offset + 1}` : `offset ${last.offset}`;
+  const before = last.value === undefined ? `requesting offset ${last.offset + 1}` : `offset ${last.offset}`;
   if (offset <= last.offset) {
     findings.add(names.nonmonotonic, () => ({
       ...about,
@@ -73,6 +73,6 @@ function checkStep(
     offsets: first,
     text:
       `process ${poll.process} read offset ${offset} of ${key} after ${before} ` +
-      `and left out ${count} known to be between, the first at ${first[0] ?? ''}`,
+      `and skipped ${count} known record(s), starting at offset ${first[0] ?? ''}`,
   }));
 }

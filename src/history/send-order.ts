@@ -1,9 +1,9 @@
-/** What a process sends one after the other is in the log in that order: nonmonotonic-send. */
+/** Checks that the sends of each process appear in the log in order. Reports `nonmonotonic-send`. */
 import type { Findings } from './anomaly.js';
 import type { KeyHistory } from './key-history.js';
 import type { Send } from './types.js';
 
-/** Checks the sends of each process against the last one that it had seen acknowledged. */
+/** Checks that each send has a higher offset than the previous acknowledged send of the same process. */
 export function checkSendOrder(history: KeyHistory, findings: Findings): void {
   const lastOf = new Map<number, { readonly offset: number; readonly send: Send }>();
   for (const send of history.sends) {
@@ -19,15 +19,18 @@ export function checkSendOrder(history: KeyHistory, findings: Findings): void {
         operations: [last.send, send],
         text:
           `process ${send.process} sent value ${send.value} of ${history.key} after ${last.send.value}, ` +
-          `and it is at offset ${offset}, not after ${last.offset}`,
+          `but its offset ${offset} is not greater than ${last.offset}`,
       }));
     }
-    // A send of unknown outcome may be appended at any later time, so nothing need come after it.
+    // A send with an unknown outcome can be appended at any later time, so it does not constrain later sends.
     if (send.outcome === 'ok') lastOf.set(send.process, { offset, send });
   }
 }
 
-/** Where a send is, as acknowledged or else as read; undefined when nobody knows. */
+/**
+ * Returns the acknowledged offset of a send, or else the offset at which it was read. Returns undefined if neither
+ * is known.
+ */
 function placeOf(history: KeyHistory, send: Send): number | undefined {
   const acknowledgedAt = send.outcome === 'ok' ? send.offset : undefined;
   return acknowledgedAt ?? history.readOf.get(send.value)?.offset;

@@ -1,56 +1,61 @@
 /**
- * The history of a log as its clients saw it: what they sent, what they polled, and what they were told.
- * It holds nothing that only a broker could know.
+ * Types for a history of client operations: sends, polls and their results. A history contains no broker-internal
+ * state.
  */
 
-/** What every operation says about itself. */
+/** Fields common to all operations. */
 interface OperationBase {
   /**
-   * The client that did it, one operation at a time: its operations stand in the history in the order in
-   * which it did them. Those of different processes may stand in any order.
+   * The client that performed the operation. A process runs one operation at a time, and its operations appear in
+   * the history in that order. Operations of different processes can be interleaved arbitrarily.
    */
   readonly process: number;
-  /** The log it was about: one partition, by a name of the recorder's choice. */
+  /** Name of the partition that the operation used. The recorder chooses the naming scheme. */
   readonly key: string;
-  /** When it was begun, in milliseconds of one clock. For people: the checker goes by order only. */
+  /** Start time in milliseconds on a shared clock. Informational only, because the checker uses history order. */
   readonly invokedAtMs: number;
 }
 
 /**
- * What the client may believe about a send.
- * - `ok`: acknowledged. The value is in the log, and stays there.
- * - `failed`: the client was told that the value was not and will never be appended.
- * - `unknown`: appended now, later or never (a timeout, a lost connection, still in flight at the end).
+ * The outcome of a send as observed by the client.
+ * - `ok`: acknowledged. The value is permanently in the log.
+ * - `failed`: rejected. The value was not appended and never will be.
+ * - `unknown`: the value may be appended at any time or never, for example after a timeout or a lost connection, or
+ *   if the send was still in flight at the end.
  */
 export type SendOutcome = 'ok' | 'failed' | 'unknown';
 
-/** One value appended, or not. No two sends to one key have the same value. */
+/** An attempt to append one value. Values must be unique within a key. */
 export interface Send extends OperationBase {
   readonly kind: 'send';
-  /** Undefined while nothing came back. */
+  /** Completion time, or undefined if no response was received. */
   readonly completedAtMs: number | undefined;
   readonly outcome: SendOutcome;
   readonly value: number;
-  /** Where it was acknowledged, from 0; undefined when the client was not told. */
+  /** The acknowledged offset, or undefined if the client did not receive one. */
   readonly offset?: number | undefined;
 }
 
-/** An offset and the value that was read there. */
+/** An offset and the value read at that offset. */
 export type ReadRecord = readonly [offset: number, value: number];
 
-/** One read of consecutive records; the next poll of the process and key goes on after its last one. */
+/**
+ * A read of consecutive records. The next poll by the same process on the same key continues after the last record.
+ */
 export interface Poll extends OperationBase {
   readonly kind: 'poll';
   readonly completedAtMs: number;
-  /** A failed poll returned nothing and moved nothing. */
+  /** Whether the poll succeeded. A failed poll returns no records and does not change the position. */
   readonly outcome: 'ok' | 'failed';
-  /** The offset asked for, inclusive. */
+  /** The requested start offset (inclusive). */
   readonly from: number;
-  /** In the order in which they were returned; may be empty, as nobody promises to be up to date. */
+  /**
+   * The records in the order returned. Can be empty, because a poll is not guaranteed to see the latest records.
+   */
   readonly records: readonly ReadRecord[];
 }
 
-/** The process gave up its place in `key`: its next poll may begin anywhere. */
+/** A reset of the process's position in `key`. Its next poll can start at any offset. */
 export interface Assign extends OperationBase {
   readonly kind: 'assign';
   readonly completedAtMs: number;

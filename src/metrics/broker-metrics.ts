@@ -1,7 +1,8 @@
 /**
- * What a broker counts and times as it works. What it keeps anyway is told in server/broker-gauges.ts. Pure.
+ * Counters and histograms that a broker updates as events occur. Metrics read from existing broker state are
+ * registered in server/broker-gauges.ts.
  *
- * No metric has a label for partitions: there may be 10,000, and Prometheus would have a series of each.
+ * No metric has a partition label, because 10,000 partitions would create too many Prometheus series.
  */
 
 import { LEADERSHIP_CAUSES, type LeadershipReport } from '../cluster/leadership-change.js';
@@ -11,7 +12,7 @@ import { type Counter, type Histogram, type Labelled, Registry } from './registr
 import { TopicTraffic } from './topic-traffic.js';
 import { WritePhases } from './write-phases.js';
 
-/** In the order in which they come; `blocked` is that of a planned failover. */
+/** Phases of a failover. `blocked` applies only to a planned leadership transfer. */
 const FAILOVER_PHASES = ['detect', 'elect', 'commit', 'blocked'] as const;
 
 export class BrokerMetrics {
@@ -21,61 +22,61 @@ export class BrokerMetrics {
 
   readonly calls: Labelled<'operation' | 'code', Counter> = this.registry.counters(
     'calls_total',
-    'Calls of clients, by operation and gRPC status code, whichever protocol they came by.',
+    'Client requests over all protocols, by operation and gRPC status code.',
   );
   readonly callSeconds: Histogram = this.registry.histogram(
     'call_seconds',
-    'Time of calls, but for writes and for those that wait for something to happen.',
+    'Request latency, excluding produce requests and long-polling requests.',
   );
   readonly refusals: Labelled<'reason', Counter> = this.registry.counters(
     'refusals_total',
-    'Calls and writes that ended with an error, by its reason.',
+    'Requests and writes that failed, by error reason.',
   );
   readonly denials: Labelled<'right', Counter> = this.registry.counters(
     'denials_total',
-    'Calls of users who lack a right, by the right.',
+    'Requests denied by authorization, by missing permission.',
   );
   readonly loginFailures: Counter = this.registry.counter(
     'login_failures_total',
-    'Calls and logins with a token that is wrong, or was revoked.',
+    'Authentication attempts with an invalid or revoked token.',
   );
   readonly defects: Counter = this.registry.counter(
     'defects_total',
-    'Errors that should not be possible; the log has their stacks.',
+    'Internal errors. The broker log contains the stack traces.',
   );
 
   readonly leadershipChanges: Labelled<'cause', Counter> = this.registry.counters(
     'leadership_changes_total',
-    'Partitions that this broker came to lead, by the cause.',
+    'Leader changes in which this broker became the leader, by cause.',
   );
   readonly failoverPhases: Labelled<'phase', Histogram> = this.registry.histograms(
     'failover_phase_seconds',
-    'Phases of the changes of leadership that this broker won.',
+    'Duration of each phase of the leader changes in which this broker became the leader.',
   );
 
   readonly peerLosses: Labelled<'peer' | 'cause', Counter> = this.registry.counters(
     'peer_losses_total',
-    'How often the link to another broker went down, by the cause.',
+    'Number of times the link to a peer broker went down, by peer and cause.',
   );
   readonly peerRoundTrips: Labelled<'peer', Histogram> = this.registry.histograms(
     'peer_round_trip_seconds',
-    'From a heartbeat to its confirmation by another broker.',
+    'Heartbeat round-trip time to each peer broker.',
   );
   readonly snapshots: Labelled<'direction', Counter> = this.registry.counters(
     'snapshots_total',
-    'Snapshots that were sent to a replica that had fallen behind, or received as one.',
+    'Raft snapshots sent to lagging replicas or received from a leader, by direction.',
   );
 
   readonly journalWrites: Histogram = this.registry.histogram(
     'fsync_seconds',
-    'Time of one write of the journal, until the disk had it.',
+    'Latency of journal writes, including fsync.',
   );
   readonly journalBytes: Counter = this.registry.counter(
     'journal_bytes_total',
-    'Bytes that were written to the journal.',
+    'Bytes written to the journal.',
   );
 
-  /** Counters exist from the start, so that the first event is an increase. */
+  /** Initializes the labelled series to zero, so that Prometheus sees the first event as an increase. */
   constructor() {
     for (const cause of LEADERSHIP_CAUSES) this.leadershipChanges.of({ cause });
     for (const reason of Object.keys(ERROR_TABLE)) this.refusals.of({ reason });
@@ -83,7 +84,7 @@ export class BrokerMetrics {
     for (const phase of FAILOVER_PHASES) this.failoverPhases.of({ phase });
     for (const direction of ['sent', 'received']) this.snapshots.of({ direction });
   }
-  /** This broker has come to lead a group. */
+  /** Records that this broker became the leader of a Raft group. */
   ledBy({ cause, detectUs, electUs, commitUs, blockedUs }: LeadershipReport): void {
     this.leadershipChanges.of({ cause }).add();
     const phases = { detect: detectUs, elect: electUs, commit: commitUs, blocked: blockedUs };

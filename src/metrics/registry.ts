@@ -1,27 +1,27 @@
 /**
- * Counters, gauges and histograms, and their text for Prometheus. Pure.
+ * Counters, gauges and histograms, rendered in the Prometheus text format.
  *
- * An observation is on the path of every write, and thousands of series are told at a time between two heartbeats: the
- * packages for it take ten times as long for either.
+ * Every write records observations, and a scrape must render thousands of series between two heartbeats. Existing
+ * Prometheus client packages are ten times slower at both.
  */
 
 import { invariant } from '../base/invariant.js';
 
-/** What begins the name of every metric but those that Prometheus itself names. */
+/** Prefix of all metric names except the standard `process_` metrics. */
 const PREFIX = 'bellwether_';
 
-/** Series of one metric; what has further labels is counted in none. */
+/** Maximum number of series per metric. Observations for additional label sets are dropped. */
 const SERIES_MAX = 256;
 
-/** Upper bounds of a histogram's buckets: powers of two from 0.5 ms to 16 s. */
+/** Number of finite histogram buckets. Their upper bounds double from 0.5 ms to 16 s. */
 const BUCKETS = 16;
 const FIRST_BUCKET_MS = 0.5;
 const LAST_BUCKET_MS = FIRST_BUCKET_MS * 2 ** (BUCKETS - 1);
 
-/** What a label must not hold as it is. */
+/** Characters that must be escaped in a label value. */
 const SPECIAL = /["\\\n]/;
 
-/** What each bucket is called in the text, the last one for all that took longer. */
+/** The `le` label of each histogram bucket, ending with the `+Inf` bucket. */
 const BUCKET_LABELS = [
   ...Array.from(
     { length: BUCKETS },
@@ -38,7 +38,7 @@ export class Counter {
   }
 }
 
-/** Durations, in milliseconds as everywhere; its text is in seconds. */
+/** A histogram of durations. Values are observed in milliseconds and exported in seconds. */
 export class Histogram {
   readonly #counts = new Float64Array(BUCKETS + 1);
   #sumMs = 0;
@@ -50,7 +50,11 @@ export class Histogram {
     this.#counts[bucket] = (this.#counts[bucket] ?? 0) + 1;
   }
 
-  /** @param labels As `labelText` makes it. */
+  /**
+   * Appends the histogram's samples to `lines`.
+   *
+   * @param labels Labels formatted by `labelText`.
+   */
   write(lines: string[], name: string, labels: string): void {
     const others = labels === '' ? '' : `${labels},`;
     let count = 0;
@@ -64,23 +68,23 @@ export class Histogram {
 
 export type Labels = Readonly<Record<string, string>>;
 
-/** A number that is kept elsewhere. */
+/** One labelled value returned by a metric's collection callback. */
 export interface Sample {
   readonly labels: Labels;
   readonly value: number;
 }
 
-/** The series of one metric that differ in their labels. */
+/** The series of one metric, keyed by label set. */
 export class Labelled<Label extends string, Metric> {
   readonly #make: () => Metric;
-  /** By the text of the labels. */
+  /** Series keyed by their formatted labels. */
   readonly #series = new Map<string, Metric>();
 
   constructor(make: () => Metric) {
     this.#make = make;
   }
 
-  /** The series with these labels, always named in the same order. It exists from now on. */
+  /** Returns the series with these labels, creating it if necessary. Always pass the labels in the same order. */
   of(labels: Readonly<Record<Label, string>>): Metric {
     const text = labelText(labels);
     const known = this.#series.get(text);
@@ -132,12 +136,14 @@ export class Registry {
     return histograms;
   }
 
-  /** A number that somebody keeps anyway. `read` looks at it and works nothing out: everything else waits behind it. */
+  /**
+   * Registers a metric whose value is read at scrape time. `read` must be cheap, because it blocks the event loop.
+   */
   kept(type: 'counter' | 'gauge', name: string, help: string, read: () => number | boolean): void {
     this.#add(type, name, help, (lines, full) => lines.push(line(full, '', Number(read()))));
   }
 
-  /** The same for several numbers with labels. */
+  /** Registers a labelled metric whose samples are read at scrape time. */
   keptSeries(type: 'counter' | 'gauge', name: string, help: string, read: () => Iterable<Sample>): void {
     this.#add(type, name, help, (lines, full) => {
       for (const { labels, value } of read()) lines.push(line(full, labelText(labels), value));
@@ -146,11 +152,11 @@ export class Registry {
 
   #add(type: Family['type'], name: string, help: string, write: Family['write']): void {
     const full = name.startsWith('process_') ? name : `${PREFIX}${name}`;
-    invariant(!this.#families.has(full), 'a metric has one meaning', { name: full });
+    invariant(!this.#families.has(full), 'a metric name must be registered only once', { name: full });
     this.#families.set(full, { type, help, write });
   }
 
-  /** All of it in Prometheus' text format, version 0.0.4. */
+  /** Renders all metrics in the Prometheus text format, version 0.0.4. */
   text(): string {
     const lines: string[] = [];
     for (const [name, { type, help, write }] of this.#families) {

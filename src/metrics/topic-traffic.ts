@@ -1,17 +1,17 @@
 /**
- * What clients write to topics and read from them. There may be thousands: the busiest have series of their own, the others
- * share one. Pure.
+ * Per-topic produce and consume counters. To limit cardinality, only the busiest topics get their own series, and
+ * the remaining topics share one.
  */
 
 import type { Registry, Sample } from './registry.js';
 
-/** Topics, or pairs of consumer group and topic, with series of their own. */
+/** Maximum number of topics, or of consumer group and topic pairs, that get their own series. */
 export const OWN_SERIES_MAX = 200;
 
-/** How those are called together that have none. */
+/** Label value of the series that aggregates all topics without their own series. */
 export const OTHERS = '_other';
 
-/** With a ranking every two seconds, what is a minute old counts half. */
+/** Decay factor applied at each ranking. With a ranking every two seconds, the half-life is about one minute. */
 const KEPT_A_RANKING = 0.98;
 
 interface Totals {
@@ -21,29 +21,31 @@ interface Totals {
 }
 
 interface Traffic extends Totals {
-  /** Bytes in both directions; with each ranking the old ones count a little less. */
+  /** Exponentially decayed sum of bytes produced and consumed. */
   latelyBytes: number;
   hasSeries: boolean;
 }
 
 export class TopicTraffic {
   readonly #topics = new Map<string, Traffic>();
-  /** Of topics while they had no series: no counter ever falls. */
+  /**
+   * Traffic recorded while a topic had no series of its own. It is never moved, because counters must not decrease.
+   */
   readonly #others: Totals = { records: 0, bytes: 0, readBytes: 0 };
   #withSeries = 0;
 
   constructor(registry: Registry) {
     const counters = [
-      ['produce_records_total', 'Records that were written, by topic.', 'records'],
-      ['produce_bytes_total', 'Bytes of record batches that were written, by topic.', 'bytes'],
-      ['consume_bytes_total', 'Bytes of record batches that were read for clients, by topic.', 'readBytes'],
+      ['produce_records_total', 'Records produced, by topic.', 'records'],
+      ['produce_bytes_total', 'Record batch bytes produced, by topic.', 'bytes'],
+      ['consume_bytes_total', 'Record batch bytes fetched by clients, by topic.', 'readBytes'],
     ] as const;
     for (const [name, help, total] of counters) {
       registry.keptSeries('counter', name, help, () => this.#samples(total));
     }
   }
 
-  /** Topics without series of their own. */
+  /** Number of topics that do not have their own series. */
   get dropped(): number {
     return this.#topics.size - this.#withSeries;
   }
@@ -72,7 +74,7 @@ export class TopicTraffic {
     return traffic;
   }
 
-  /** Forgets topics that are gone, and gives the series to the busiest. To be called now and then. */
+  /** Removes deleted topics and assigns series to the busiest topics. Call periodically. */
   rank(exists: (topic: string) => boolean): void {
     for (const topic of this.#topics.keys()) if (!exists(topic)) this.#topics.delete(topic);
     const byBytes = [...this.#topics.values()].sort((a, b) => weightOf(b) - weightOf(a));
@@ -91,7 +93,7 @@ export class TopicTraffic {
   }
 }
 
-/** Whoever has a series keeps it until another topic is twice as busy. */
+/** Returns a topic's ranking weight. A topic keeps its series until another topic has twice its traffic. */
 function weightOf({ latelyBytes, hasSeries }: Traffic): number {
   return hasSeries ? 2 * latelyBytes + 1 : latelyBytes;
 }

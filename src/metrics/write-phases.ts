@@ -1,22 +1,25 @@
-/** Where the time of writes goes, phase by phase, as that of a failover is told. Pure. */
+/** Produce latency metrics, broken down by phase, and detection of slow writes. */
 
 import type { Histogram, Registry } from './registry.js';
 
-/** A write that takes longer is told in the log, */
+/** Latency at which a write is logged as slow. */
 export const SLOW_WRITE_MS = 200;
-/** one in this time at most. */
+/** Minimum interval between slow-write log lines. */
 export const SLOW_WRITE_PAUSE_MS = 10_000;
 
-/** When one write got how far, by the monotonic clock of its broker; undefined for where it did not come to. */
+/**
+ * Timestamps of one write on the broker's monotonic clock. A timestamp is undefined if the write did not reach that
+ * stage.
+ */
 export class WriteTimes {
   readonly receivedMs: number;
-  /** Its turn had come, and the leadership was here. */
+  /** Time at which the write stopped waiting in the queue or for this broker to become the leader. */
   admittedMs: number;
-  /** It was checked, and has its place in the log. */
+  /** Time at which the validated batch was appended to the log. */
   appendedMs: number | undefined;
-  /** The leader's disk has it. */
+  /** Time at which the leader fsynced the batch. */
   durableMs: number | undefined;
-  /** A quorum has it. */
+  /** Time at which a quorum had persisted the batch. */
   replicatedMs: number | undefined;
 
   constructor(receivedMs: number) {
@@ -27,7 +30,10 @@ export class WriteTimes {
 
 const PHASES = ['held', 'appended', 'durable', 'replicated', 'answered'] as const satisfies (keyof Phases)[];
 
-/** Milliseconds. Disk and network work at the same time: `durable` and `replicated` both begin when the batch is in the log. */
+/**
+ * Phase durations in milliseconds. `durable` and `replicated` overlap, because both start when the batch is
+ * appended.
+ */
 interface Phases {
   readonly held: number;
   readonly appended: number;
@@ -36,10 +42,10 @@ interface Phases {
   readonly answered: number;
 }
 
-/** In whole milliseconds. */
+/** Log fields for a slow write. Durations are rounded to whole milliseconds. */
 export interface SlowWrite extends Phases {
   readonly ms: number;
-  /** Others as slow since the last that was told. */
+  /** Number of slow writes suppressed since the last log line. */
   readonly untold: number;
 }
 
@@ -54,11 +60,11 @@ export class WritePhases {
   constructor(registry: Registry) {
     const total = registry.histograms<'acks'>(
       'produce_seconds',
-      'From a record batch that has come to its acknowledgement, by the acks that were asked for.',
+      'Produce latency from receiving a record batch to acknowledging it, by acks setting.',
     );
     const phases = registry.histograms<'phase'>(
       'produce_phase_seconds',
-      'Where that time goes; durable and replicated both begin when the batch is in the log.',
+      'Produce latency by phase. The durable and replicated phases overlap: both start when the batch is appended.',
     );
     const of = <Name extends string>(names: readonly Name[], series: (name: Name) => Histogram) =>
       Object.fromEntries(names.map((name) => [name, series(name)])) as Record<Name, Histogram>;
@@ -66,7 +72,7 @@ export class WritePhases {
     this.#phases = of(PHASES, (phase) => phases.of({ phase }));
   }
 
-  /** Takes an acknowledged write in. Defined for a slow one that should be told. */
+  /** Records the latency of an acknowledged write. Returns log fields if the write should be logged as slow. */
   acknowledged(acks: Acks, times: WriteTimes, nowMs: number): SlowWrite | undefined {
     const totalMs = nowMs - times.receivedMs;
     const phases = phasesOf(times, nowMs);

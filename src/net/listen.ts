@@ -1,15 +1,16 @@
-/** Listens on TCP, at the port that was asked for or the next free one. */
+/** Binds a TCP server to the requested port or, optionally, to the next free port. */
 
 import type { Server } from 'node:net';
 import { socketAddress } from '../base/config.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 
-/** Ports behind the one that was asked for. */
+/** Maximum number of additional ports to try after the requested port. */
 const PORTS_TRIED_MAX = 100;
 const PORT_MAX = 65_535;
 
 /**
- * Listens at HOST:PORT; with a "+" behind it, at the next free port where that one is taken. Resolves with the port.
+ * Listens on HOST:PORT and resolves with the bound port. If the address ends with "+" and the port is in use, uses
+ * the next free port.
  *
  * @throws BellwetherError ADDRESS_UNAVAILABLE
  */

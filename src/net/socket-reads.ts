@@ -1,18 +1,22 @@
 /**
- * Reads sockets into one buffer for the whole process. By itself Node allocates a buffer for each 64 KiB, and under load these
- * make V8 collect twice as often. Its option `onread` avoids that, but accepted sockets cannot be given it: so this sets the
- * private fields of that option. With TLS, or a Node without these fields, the chunks come as "data" events.
+ * Reads all sockets into one process-wide buffer. By default, Node allocates a buffer for every 64 KiB read, which
+ * doubles the garbage collection rate under load. The `onread` option avoids the allocations but is not available
+ * for accepted sockets, so this module sets the private fields that implement it. TLS sockets, and Node versions
+ * without those fields, fall back to "data" events.
  */
 
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 
-/** Largest chunk. */
+/** Maximum size of one socket read. */
 const READ_BYTES_MAX = 262_144;
 
 const shared = Buffer.allocUnsafeSlow(READ_BYTES_MAX);
 
-/** Gives `take` all that the socket reads, in order. A chunk is only lent: the next read writes over it. */
+/**
+ * Passes each chunk read from `socket` to `onChunk`, in order. A chunk is valid only during the callback, because
+ * the next read overwrites it.
+ */
 export function lendChunks(socket: Socket, take: (chunk: Buffer) => void): void {
   socket.on('data', take);
   const handle: unknown = Reflect.get(socket, '_handle');
@@ -23,7 +27,7 @@ export function lendChunks(socket: Socket, take: (chunk: Buffer) => void): void 
     return;
   Reflect.set(socket, buffer, shared);
   Reflect.set(socket, callback, (sizeBytes: number) => {
-    // What the socket had read before comes first, by "data" events.
+    // Flush data that the socket has already buffered through "data" events first, to preserve order.
     while (socket.readableLength > 0 && socket.read() !== null);
     take(shared.subarray(0, sizeBytes));
     return !socket.isPaused();

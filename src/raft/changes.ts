@@ -1,14 +1,15 @@
 /**
- * Changes of a group's membership, one server at a time (Ongaro's thesis sections 4.1 to 4.3). Pure.
+ * Single-server Raft membership changes (Ongaro's thesis, sections 4.1 to 4.3).
  *
- * Any two memberships that follow each other differ by one voter at most, so a majority of the one and a
- * majority of the other share a voter (I12). That holds only for neighbours, so:
- * - a change waits until the one before it is committed (I11);
- * - a new leader waits until an entry of its own term is committed: else two leaders could each build on
- *   another uncommitted membership (Ongaro, "bug in single-server membership changes", raft-dev 2015). Before the first
- *   term of a founder there was none, so it does not wait.
- * A leader never removes itself: it hands over first. When an earlier leader removed it, it steps down once
- * that is committed (thesis section 4.2.2).
+ * Consecutive memberships differ by at most one voter, so their majorities always overlap (I12). The overlap holds
+ * only for consecutive memberships, which leads to two rules:
+ * - A change can be proposed only after the previous change is committed (I11).
+ * - A new leader must first commit an entry in its own term. Otherwise, two leaders could build on different
+ *   uncommitted memberships (Ongaro, "bug in single-server membership changes", raft-dev 2015). An initial leader
+ *   is exempt in term 1, because there is no earlier term.
+ *
+ * A leader transfers leadership instead of removing itself. If an earlier leader proposed its removal, it steps
+ * down when that change is committed (thesis section 4.2.2).
  */
 
 import { invariant } from '../base/invariant.js';
@@ -19,7 +20,7 @@ import { quorumSize } from './quorum.js';
 import { hearsQuorumOf, type RaftState } from './state.js';
 import { ENTRY_KIND, type LogIndex, type Term } from './types.js';
 
-/** Why a membership was not proposed; nothing was appended. */
+/** Reason for rejecting a membership change. No entry was appended. */
 export type ChangeRefusal = ProposeRefusal | 'changePending';
 
 export type ChangeResult =
@@ -27,8 +28,8 @@ export type ChangeResult =
   | { readonly ok: false; readonly reason: ChangeRefusal };
 
 /**
- * Appends the membership that is to follow. It adds, removes or promotes one voter at most, keeps the leader
- * a voter, and is in force once it is committed by the one before it.
+ * Appends a membership entry. `next` must add, remove or promote at most one voter and must keep the leader as a
+ * voter. It takes effect when a quorum of the previous membership commits it.
  */
 export function proposeMembership(state: RaftState, next: Membership): ChangeResult {
   const { leadership, log } = state;
@@ -43,8 +44,9 @@ export function proposeMembership(state: RaftState, next: Membership): ChangeRes
 }
 
 /**
- * True for a leader when a majority of the voters in force know that they are, this one on its disk: without that
- * a restarted replica would wait for the votes of removed voters.
+ * Returns whether this replica is the leader and a majority of the voters know that the active membership is
+ * committed. The leader counts itself only after persisting that commit index. Until then, a restarted replica
+ * could wait for votes from removed voters.
  */
 export function membershipIsKnown(state: RaftState): boolean {
   const { config, leadership, log } = state;
@@ -66,17 +68,23 @@ function checkStep({ config, log }: RaftState, next: Membership): void {
   const { voters } = log.membership;
   const added = next.voters.filter((id) => !voters.includes(id));
   const removed = voters.filter((id) => !next.voters.includes(id));
-  invariant(added.length + removed.length <= 1, 'a change adds or removes one voter at most (I12)', {
-    from: voters.join(),
-    to: next.voters.join(),
+  invariant(
+    added.length + removed.length <= 1,
+    'a membership change must add or remove at most one voter (I12)',
+    {
+      from: voters.join(),
+      to: next.voters.join(),
+    },
+  );
+  invariant(next.voters.includes(config.id), 'a leader must not remove itself from the voters', {
+    id: config.id,
   });
-  invariant(next.voters.includes(config.id), 'a leader does not remove itself', { id: config.id });
 }
 
 /**
- * True when a live learner lacks so little that it can be made a voter without holding up commits, and has the
- * entry that made it a learner: so every voter remembers (state.ts), and elections never wait for one that
- * does not.
+ * Returns whether a learner is close enough to the end of the log to be promoted without delaying commits. The
+ * learner must also have the active membership entry. This ensures that every voter satisfies `canVote` (state.ts),
+ * so that an election never waits for a voter that cannot vote.
  */
 export function isCaughtUp({ log, config }: RaftState, progress: Readonly<Progress>): boolean {
   if (progress.state !== 'replicate' || progress.match < log.membershipIndex) return false;

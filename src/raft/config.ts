@@ -1,68 +1,71 @@
-/** Settings of one Raft group, with their bounds. Pure: random numbers come in as a function. */
+/** Configuration of one Raft replica. The random number generator is injected so that runs are deterministic. */
 
 import { invariant } from '../base/invariant.js';
 import type { BrokerId, LogIndex } from './types.js';
 
 export interface RaftTuning {
   /**
-   * A campaign that voters on live links leave without an answer is given up after this long, and who granted
-   * a vote waits as long for the winner; drawn from [min, max). A safety net, not a pace: a voter that is
-   * lost, and a call that fails, count as refusals at once. Above what a busy broker takes for the votes of
-   * thousands of groups: to ask again earlier is more work for brokers that have too much of it already.
+   * Lower bound of the randomized election timeout, which is drawn from [min, max). A candidate abandons its
+   * campaign after this time if connected voters do not respond, and a voter waits this long for the candidate it
+   * voted for.
+   *
+   * The timeout is only a fallback, because a lost link or a failed RPC counts as a rejected vote immediately. It
+   * must exceed the time that a busy broker needs to vote in thousands of groups, or retries would add to the
+   * overload.
    */
   readonly electionTimeoutMsMin: number;
   readonly electionTimeoutMsMax: number;
-  /** Longest pause before a campaign that follows failed ones. */
+  /** Maximum backoff before a new campaign after failed campaigns. */
   readonly campaignBackoffMsMax: number;
-  /** A leader that is heard without a live link is believed, and a candidate awaited, for this long. */
+  /** Time for which a follower waits for a leader or candidate whose link is not confirmed to be up. */
   readonly unconfirmedLeaderMs: number;
   /**
-   * How much later each next-preferred replica campaigns, so that votes are not split. Above the time
-   * that a round of votes takes on the local network (KRaft calls it the strict exponential backoff).
+   * Campaign delay per position in the preference order, to avoid split votes. It should exceed one round of voting
+   * on the local network. KRaft's equivalent is its strict exponential backoff.
    */
   readonly rankDelayMs: number;
   /**
-   * A replica that joins without knowing a leader waits this long to be found by one, but for the first
-   * voter of a new group.
+   * Time that a starting replica waits to hear from an existing leader before it campaigns. The first voter of a
+   * new group does not wait.
    */
   readonly leaderDiscoveryMs: number;
   /**
-   * A founder with a live link is awaited for this long. A safety net: it needs nobody's vote, but a broker that makes
-   * thousands of groups takes its time.
+   * Time to wait for an initial leader whose link is up. This is only a fallback: the initial leader needs no
+   * votes, but its broker may be busy creating thousands of groups.
    */
   readonly founderWaitMs: number;
   /**
-   * A leader that hears from no quorum for this long steps down (CheckQuorum). Short: that a link is down is
-   * known by a timeout already, and writes are refused from then on; those who refuse them should soon be
-   * able to say that they do not lead, so that clients look elsewhere.
+   * Time after which a leader that cannot reach a quorum steps down (CheckQuorum). It can be short, because failure
+   * detection has already applied its own timeout. Writes are rejected during this time, and stepping down sends
+   * clients to look for the new leader.
    */
   readonly checkQuorumMs: number;
-  /** An append without answer on a live link is sent again after this long. */
+  /** Time after which an unacknowledged append is retransmitted on a live link. */
   readonly retransmitMs: number;
   /**
-   * How long a commit index waits for an append with entries that carries it to the followers, before it is sent
-   * by itself. Nobody waits for it there: followers serve no reads, and a new leader commits its own no-op.
+   * Maximum time to wait for an append on which to piggyback a new commit index, before sending the index alone.
+   * The delay does not affect clients: followers serve no reads, and a new leader commits its own no-op.
    */
   readonly commitRideMs: number;
-  /** Payload bytes in one append; one larger entry still goes alone. */
+  /** Maximum payload bytes per append. A larger entry is sent alone. */
   readonly appendBytesMax: number;
-  /** Appends on the way to one follower. */
+  /** Maximum number of in-flight appends per follower. */
   readonly inflightMessagesMax: number;
-  /** Payload bytes on the way to one follower; one larger append still goes alone. */
+  /** Maximum in-flight payload bytes per follower. The last append can exceed the limit. */
   readonly inflightBytesMax: number;
-  /** Payload bytes that a leader accepts beyond its commit index. */
+  /** Maximum payload bytes of uncommitted entries that a leader accepts. */
   readonly uncommittedBytesMax: number;
-  /** Bytes of one chunk of a snapshot. */
+  /** Size of a snapshot chunk. */
   readonly snapshotChunkBytes: number;
-  /** Bytes of a whole snapshot, without the records, which are sent as log. */
+  /** Maximum size of a snapshot. Records are not part of a snapshot and are replicated as log entries. */
   readonly snapshotBytesMax: number;
-  /** A learner that lacks no more entries than this is caught up. */
+  /** Maximum lag, in entries, at which a learner counts as caught up. */
   readonly caughtUpEntriesMax: number;
-  /** Linearizable reads of one group that wait for a quorum to confirm its leader. */
+  /** Maximum number of linearizable reads per group that can wait for leadership confirmation. */
   readonly waitingReadsMax: number;
-  /** A replica that lost the leadership is preferred last for this long. */
+  /** Time for which a replica that lost leadership ranks last in the preference order. */
   readonly deposedCooldownMs: number;
-  /** A transfer whose target has not caught up after this long is given up. */
+  /** Time after which a leadership transfer is aborted if the target has not caught up. */
   readonly transferCatchUpMs: number;
 }
 
@@ -92,41 +95,52 @@ export const DEFAULT_RAFT_TUNING: RaftTuning = {
 export interface RaftConfig {
   readonly id: BrokerId;
   /**
-   * The voters that the group was made with, the preferred leader first; the same on every replica, one that
-   * came later included. Memberships in the log take their place. Empty for a replica that knows none yet.
+   * The initial voters of the group, with the preferred leader first. The list is the same on every replica,
+   * including replicas added later. Membership entries in the log supersede it. Empty if this replica does not know
+   * the voters yet.
    */
   readonly voters: readonly BrokerId[];
   /**
-   * A replica that is made while its group is at work may have been there before, and have forgotten what it
-   * acknowledged. It neither votes nor campaigns until its log reaches this entry, which is committed and is
-   * behind all that it can have acknowledged (B12). Left out by one that was there from the start.
+   * Log index that this replica must reach before it can vote or campaign. A replica created for a running group
+   * may have existed before and lost entries that it acknowledged. This index is committed and is later than all
+   * such entries (B12). Unset for the group's original replicas.
    */
   readonly votesFrom?: LogIndex;
   /**
-   * The voter that leads the first term without an election: each replica has given it its vote by being made, so nobody
-   * else can win that term. The same on every replica; left out by groups whose first term is won by votes.
+   * The voter that leads term 1 without an election. Every replica implicitly votes for it when the replica is
+   * created, so no other broker can win that term. Must be the same on every replica. Unset if term 1 uses a normal
+   * election.
    */
   readonly founder?: BrokerId | undefined;
   /**
-   * Write the commit index by itself too, so that a restart knows it, and tell followers of it at once. For
-   * rarely written groups.
+   * Whether to persist every commit index change and send it to followers immediately, so that it survives a
+   * restart. Intended for groups with few writes.
    */
   readonly persistCommit: boolean;
   readonly tuning: RaftTuning;
   /**
-   * False once the broker is about to stop: it campaigns no more and takes no leadership over, and never will
-   * again. Left out: always true.
+   * Returns false after the broker starts shutting down. From then on, the replica never campaigns or accepts a
+   * leadership transfer. Defaults to always true.
    */
   readonly mayLead?: () => boolean;
-  /** Uniform in [0, 1). */
+  /** Returns a uniformly distributed random number in [0, 1). */
   readonly random: () => number;
 }
 
 export function validateRaftConfig(config: RaftConfig): void {
   const { tuning } = config;
-  invariant(new Set(config.voters).size === config.voters.length, 'voters are distinct');
-  invariant(config.founder === undefined || config.voters.includes(config.founder), 'a founder votes');
-  invariant(tuning.electionTimeoutMsMin > 0, 'election timeout is positive');
-  invariant(tuning.electionTimeoutMsMax > tuning.electionTimeoutMsMin, 'election timeout has a range');
-  invariant(tuning.inflightMessagesMax > 0 && tuning.inflightBytesMax > 0, 'the window is open');
+  invariant(new Set(config.voters).size === config.voters.length, 'voters must be distinct');
+  invariant(
+    config.founder === undefined || config.voters.includes(config.founder),
+    'the initial leader must be a voter',
+  );
+  invariant(tuning.electionTimeoutMsMin > 0, 'the election timeout must be positive');
+  invariant(
+    tuning.electionTimeoutMsMax > tuning.electionTimeoutMsMin,
+    'the maximum election timeout must exceed the minimum',
+  );
+  invariant(
+    tuning.inflightMessagesMax > 0 && tuning.inflightBytesMax > 0,
+    'the in-flight limits must be positive',
+  );
 }

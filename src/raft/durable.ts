@@ -1,10 +1,10 @@
-/** How far the disk has got with a log, given writes that end in order. Pure. */
+/** Tracks the durable index of a log. Assumes that writes complete in order. */
 
 import { type LogIndex } from './types.js';
 
 interface Write {
   readonly sequence: number;
-  /** Last index that this write makes durable; lowered when a truncation takes entries back. */
+  /** Last index that this write makes durable. Lowered if the log is truncated. */
   last: LogIndex;
 }
 
@@ -18,26 +18,25 @@ export class Durable {
     this.#handedOut = index;
   }
 
-  /** Every entry up to here is on disk. */
+  /** Highest log index that is durable. */
   get index(): LogIndex {
     return this.#index;
   }
 
-  /** Every entry up to here is on disk or on the way there. */
+  /** Highest log index that has been submitted to storage, whether or not it is durable yet. */
   get handedOutIndex(): LogIndex {
     return this.#handedOut;
   }
 
-  /** Write `sequence` was handed out; with it the log is on disk up to `last`. */
+  /** Records that write `sequence`, which covers the log up to `last`, was submitted to storage. */
   handedOut(sequence: number, last: LogIndex): void {
     this.#writes.push({ sequence, last });
     this.#handedOut = last;
   }
 
   /**
-   * Learns that write `sequence` and all before it are on disk. A truncation has lowered what earlier
-   * writes are worth, so a late confirmation never covers entries that replaced theirs (the ABA race
-   * of etcd's async storage transcripts).
+   * Records that all writes up to `sequence` are durable. A truncation lowers the last index of pending writes, so
+   * a late completion never covers the entries that replaced theirs (the ABA race in etcd's async storage tests).
    */
   persisted(sequence: number): void {
     let done = 0;
@@ -49,7 +48,7 @@ export class Durable {
     if (done > 0) this.#writes = this.#writes.slice(done);
   }
 
-  /** Nothing beyond `last` counts, of what was written and of what is on the way. */
+  /** Caps the durable index and all pending writes at `last`, after a truncation. */
   cutTo(last: LogIndex): void {
     for (const write of this.#writes) if (write.last > last) write.last = last;
     if (this.#index > last) this.#index = last;

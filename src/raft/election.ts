@@ -1,4 +1,4 @@
-/** Elections: pre-votes, votes, and the stickiness that protects a working leader. Pure. */
+/** Leader election: pre-votes, votes, and leader stickiness, which protects a working leader from disruption. */
 
 import { invariant } from '../base/invariant.js';
 import { becomeLeader } from './leader.js';
@@ -21,15 +21,18 @@ import {
 } from './state.js';
 import { asTerm, type BrokerId, type Term } from './types.js';
 
-/** How many ranks later one campaigns that gave its pre-vote away: above a round of votes of many groups. */
+/**
+ * Number of rank delays by which a replica postpones its campaign after granting a pre-vote. Exceeds one round of
+ * voting for many groups.
+ */
 const GIVE_WAY_RANKS = 5;
 
 /**
- * Asks whether a campaign would succeed, without disturbing anybody (Ongaro's thesis section 9.6).
- * Dead peers are not asked and not waited for.
+ * Starts a pre-vote, which checks whether a campaign could win without changing any term (Ongaro's thesis, section
+ * 9.6). Skips peers that are down.
  */
 export function startPreVote(state: RaftState, nowMs: number): void {
-  invariant(state.role !== 'leader' && isVoter(state), 'only a voter that does not lead campaigns');
+  invariant(state.role !== 'leader' && isVoter(state), 'only a voter that is not the leader may campaign');
   state.role = 'preCandidate';
   state.leader = undefined;
   state.campaign = { votes: new Map(), leadershipTransfer: false, ownVoteSequence: undefined };
@@ -40,11 +43,11 @@ export function startPreVote(state: RaftState, nowMs: number): void {
 }
 
 /**
- * Campaigns in a new term (Raft section 5.2). The own vote is written first and counts once it is
- * durable; the requests leave only then, so that no term is ever campaigned in twice.
+ * Starts an election in a new term (Raft section 5.2). The candidate counts its own vote and sends vote requests
+ * only after that vote is durable, so it never campaigns twice in one term.
  */
 export function startCampaign(state: RaftState, nowMs: number, leadershipTransfer: boolean): void {
-  invariant(state.role !== 'leader' && isVoter(state), 'only a voter that does not lead campaigns');
+  invariant(state.role !== 'leader' && isVoter(state), 'only a voter that is not the leader may campaign');
   if (state.leader !== undefined) noteDeposed(state, nowMs, state.leader);
   state.role = 'candidate';
   state.term = asTerm(state.term + 1);
@@ -61,8 +64,9 @@ export function startCampaign(state: RaftState, nowMs: number, leadershipTransfe
 }
 
 /**
- * Lets the founder lead the first term: it has all votes but its own, which counts once it is durable, so that it never
- * opens the term twice. The others await it. False where there is no founder, or it is not there.
+ * Starts term 1 of a group that has an initial leader. The initial leader implicitly holds all other votes, and
+ * takes over after its own vote is durable so that it cannot start the term twice. Other replicas wait for it.
+ * Returns false if the group has no reachable initial leader or needs a normal election.
  */
 export function openFirstTerm(state: RaftState, nowMs: number): boolean {
   const { id, founder, tuning } = state.config;
@@ -85,13 +89,16 @@ export function openFirstTerm(state: RaftState, nowMs: number): boolean {
   return true;
 }
 
-/** Follows the founder that is awaited. Any other replica is told by an append, which tells it too if it was removed. */
+/**
+ * Follows the initial leader on its announcement, if this replica is waiting for it. Other replicas learn the
+ * leader from an append, which also tells them whether they were removed.
+ */
 export function followFounder(state: RaftState, nowMs: number, leader: BrokerId, term: Term): void {
   if (leader !== state.config.founder || leader !== state.awaited || term !== state.term) return;
   if (isUnwritten(state)) becomeFollower(state, nowMs, term, leader);
 }
 
-/** Counts the candidate's own vote once it is on disk. */
+/** Counts the candidate's own vote after it is durable. */
 export function countOwnVote(state: RaftState, nowMs: number): void {
   const own = state.campaign?.ownVoteSequence;
   if (state.role !== 'candidate' || own === undefined || own > state.persistedSequence) return;
@@ -100,13 +107,13 @@ export function countOwnVote(state: RaftState, nowMs: number): void {
 }
 
 /**
- * Learners, and replicas that are no members by their own log, vote as well: the candidate's log may have a
- * membership that they have not seen yet (etcd/raft, campaign_learner_must_vote). It is the candidate's
- * membership that says whose votes count.
+ * Handles a vote or pre-vote request. Learners and non-members also vote, because the candidate may have a newer
+ * membership in which they are voters (etcd/raft, campaign_learner_must_vote). The candidate's membership
+ * determines which votes count.
  */
 export function onVoteRequest(state: RaftState, nowMs: number, request: VoteRequest): void {
   learnCommit(state, nowMs, request);
-  // A leader that asks for votes in a later term leads no more, whether or not it gets them.
+  // A leader that requests votes for a later term has stepped down, whatever the result of the election.
   if (request.term > state.term && request.from === state.leader) {
     endLeadership(state, nowMs, request.from, state.term);
   }
@@ -137,7 +144,10 @@ export function onVoteRequest(state: RaftState, nowMs: number, request: VoteRequ
   reply(state, request, granted);
 }
 
-/** A voter that still hears the leader refuses others, unless the leader itself asked for the campaign. */
+/**
+ * Returns whether to reject a vote because the current leader is still reachable. Campaigns started by a leadership
+ * transfer are exempt.
+ */
 function sticksToLeader(state: RaftState, request: VoteRequest): boolean {
   const { leader } = state;
   if (leader === undefined || leader === request.from || request.leadershipTransfer) return false;
@@ -145,21 +155,23 @@ function sticksToLeader(state: RaftState, request: VoteRequest): boolean {
 }
 
 /**
- * A leader with nothing on the way to a voter that campaigns sends it an append: in an idle group nothing
- * else would tell it who leads, or tell the leader that the voter is in a later term.
+ * Schedules an append to a campaigning voter if the leader has none in flight. In an idle group, the voter would
+ * otherwise never learn the leader, and the leader would never learn of the voter's later term.
  */
 function announceLeader(state: RaftState, voter: BrokerId): void {
   const progress = state.leadership?.progress.get(voter);
   if (progress?.waitingSinceMs === undefined) progress?.toProbe();
 }
 
-/** What is committed is committed everywhere: a replica with the same entry may take another's word for it. */
+/**
+ * Advances the commit index from a vote message. This is safe if the local log has the same entry at that index.
+ */
 function learnCommit(state: RaftState, nowMs: number, claim: CommitClaim): void {
   const { log, role } = state;
   if (role === 'leader' || log.termAt(claim.commitIndex) !== claim.commitTerm) return;
   const { membershipIndex } = log;
   if (log.commitTo(claim.commitIndex) && state.config.persistCommit) state.hardStateDirty = true;
-  // With other voters it may hear a quorum now.
+  // The newly committed membership may have a reachable quorum, so schedule a campaign.
   const waits = role === 'follower' && state.leader === undefined && state.electionDeadlineMs === Infinity;
   if (waits && log.membershipIndex !== membershipIndex) scheduleCampaign(state, nowMs);
 }
@@ -195,7 +207,7 @@ function countVote(
   decide(state, nowMs);
 }
 
-/** Gives a campaign up and sets the time of the next. */
+/** Abandons the current campaign and schedules the next one. */
 export function failCampaign(state: RaftState, nowMs: number): void {
   state.role = 'follower';
   state.campaign = undefined;
@@ -204,8 +216,8 @@ export function failCampaign(state: RaftState, nowMs: number): void {
 }
 
 /**
- * Looks whether the campaign is won or lost, by the voters now in force. A dead voter counts as a refusal:
- * nobody waits for it.
+ * Tallies the votes of the active membership and ends the campaign if it is won or lost. A voter that is down
+ * counts as a rejection.
  */
 function decide(state: RaftState, nowMs: number): void {
   const { campaign } = state;
@@ -225,7 +237,7 @@ function decide(state: RaftState, nowMs: number): void {
   switch (voteResult(voters.length, granted, refused)) {
     case 'won':
       if (state.role === 'preCandidate') startCampaign(state, nowMs, false);
-      // A founder has the votes of the others before its own is durable.
+      // An initial leader holds the other votes before its own vote is durable, and must wait for that write.
       else if (campaign.votes.has(state.config.id)) becomeLeader(state, nowMs);
       break;
     case 'lost':
@@ -237,8 +249,8 @@ function decide(state: RaftState, nowMs: number): void {
 }
 
 /**
- * A replica that says yes to another's pre-vote lets it go first. Once: a candidate that cannot win asks again
- * and again, and must not hold up for ever one that can.
+ * Postpones this replica's campaign after it grants a pre-vote. Does so only once per candidate, so that repeated
+ * pre-votes from a candidate that cannot win do not block one that can.
  */
 function giveWay(state: RaftState, nowMs: number, candidate: BrokerId): void {
   if (state.role !== 'follower' || state.awaited === candidate) return;
@@ -248,8 +260,8 @@ function giveWay(state: RaftState, nowMs: number, candidate: BrokerId): void {
 }
 
 /**
- * One that gave its vote waits for as long as the candidate can take to win. When the link breaks it goes on at
- * once; see `lostPeer`. A candidate without a link, whose request came late, is awaited as such a leader is.
+ * Waits one election timeout for the candidate that received this replica's vote. `lostPeer` ends the wait if the
+ * link fails. If the link is already down, waits only `unconfirmedLeaderMs`.
  */
 function awaitCandidate(state: RaftState, nowMs: number, candidate: BrokerId): void {
   state.awaited = candidate;
@@ -257,7 +269,10 @@ function awaitCandidate(state: RaftState, nowMs: number, candidate: BrokerId): v
   else state.electionDeadlineMs = nowMs + state.config.tuning.unconfirmedLeaderMs;
 }
 
-/** Takes in that the link to a broker broke: it votes no more, and what it was to win is open again. */
+/**
+ * Handles a lost link: counts the peer's missing vote as a rejection, and schedules a campaign if the peer was the
+ * leader or the awaited candidate.
+ */
 export function lostPeer(state: RaftState, nowMs: number, peer: BrokerId): void {
   decide(state, nowMs);
   if (state.leader === peer) forgetLeader(state, nowMs);
@@ -266,7 +281,7 @@ export function lostPeer(state: RaftState, nowMs: number, peer: BrokerId): void 
   }
 }
 
-/** Takes in that a request for a vote will not be answered: that is no vote, and nobody waits for it. */
+/** Counts a failed vote request as a rejection, so that the campaign does not wait for it. */
 export function onVoteUnanswered(state: RaftState, nowMs: number, request: VoteRequest): void {
   countVote(state, nowMs, request.to, request.preVote, request.term, false);
 }

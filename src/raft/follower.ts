@@ -1,4 +1,4 @@
-/** What a follower does with a leader's entries (Raft section 5.3). Pure. */
+/** Follower handling of AppendEntries requests (Raft section 5.3). */
 
 import { checkLeaderCompleteness, checkOneLeader } from './forgotten.js';
 import type { Append } from './messages.js';
@@ -15,7 +15,8 @@ export function onAppend(state: RaftState, nowMs: number, append: Append): void 
   checkOneLeader(state, append);
   checkLeaderCompleteness(state.log, append);
   becomeFollower(state, nowMs, append.term, append.from);
-  // An append from before the base is late: all that the snapshot stands for is committed, so it matches.
+  // An append that starts before the snapshot index is stale. The snapshot covers only committed entries, so they
+  // match.
   const late = append.prevLogIndex < state.log.baseIndex;
   if (!late && state.log.termAt(append.prevLogIndex) !== append.prevLogTerm) {
     reject(state, append);
@@ -36,7 +37,10 @@ export function onAppend(state: RaftState, nowMs: number, append: Append): void 
   });
 }
 
-/** Refuses, and says where the logs may agree: one round trip for each term at most. */
+/**
+ * Rejects an append with a hint for where the logs may match. Finding the match takes at most one round trip per
+ * term.
+ */
 function reject(state: RaftState, append: Append): void {
   const hintIndex = state.log.findConflictByTerm(append.prevLogIndex, append.prevLogTerm);
   state.messagesAfterPersist.push({
@@ -48,7 +52,8 @@ function reject(state: RaftState, append: Append): void {
     rejectedIndex: append.prevLogIndex,
     hintIndex,
     hintTerm: state.log.termAt(hintIndex) ?? ZERO_TERM,
-    // Rounds count from one in each term: one of an earlier term must not confirm one of this (B29).
+    // Read rounds restart at 1 in each term, so a round from an earlier term must not confirm one in this term
+    // (B29).
     readRound: append.term === state.term ? append.readRound : 0,
   });
 }

@@ -1,9 +1,8 @@
 /**
- * What can only come about where replicas have forgotten what they promised: their disks lost it, with nothing to tell
- * of that. Pure.
+ * Detects Raft safety violations that can occur only if replicas silently lost durable votes or entries.
  *
- * Whoever notices has done nothing wrong, and what it holds may be all that is left of committed entries. So it neither
- * follows nor ends: it takes no further part in the group, and keeps what it has.
+ * The replica that detects a violation is not at fault, and it may hold the only remaining copy of committed
+ * entries. It therefore leaves the group and preserves its log, instead of following the leader or exiting.
  */
 
 import type { RaftLog } from './log.js';
@@ -12,23 +11,27 @@ import type { RaftState } from './state.js';
 import type { LogIndex, Term } from './types.js';
 
 export class ForgottenError extends Error {
-  /** @param text What was found, with the number of the invariant that does not hold. */
+  /** @param text Description of the violation, including the invariant number. */
   constructor(text: string) {
     super(text);
     this.name = 'ForgottenError';
   }
 }
 
-/** @throws ForgottenError when another broker than the sender leads this term. */
+/**
+ * Checks election safety: a term has at most one leader.
+ *
+ * @throws SafetyViolationError if a broker other than the sender leads the message's term.
+ */
 export function checkOneLeader({ term, leader }: RaftState, message: Append | InstallSnapshot): void {
   if (message.term !== term || leader === undefined || leader === message.from) return;
   throw new ForgottenError(`both ${leader} and ${message.from} were elected in term ${term} (I3)`);
 }
 
 /**
- * Whoever leads has all that is committed.
+ * Checks leader completeness: the leader must have every committed entry.
  *
- * @throws ForgottenError when the leader's log differs from this one at or below the commit index.
+ * @throws SafetyViolationError if the leader's log differs from the local log at or below the commit index.
  */
 export function checkLeaderCompleteness(log: RaftLog, append: Append): void {
   const { prevLogIndex, prevLogTerm, entries } = append;
@@ -40,7 +43,10 @@ export function checkLeaderCompleteness(log: RaftLog, append: Append): void {
   }
 }
 
-/** False when the committed entry at `index` is not of `term`. Terms never fall along a log. */
+/**
+ * Returns whether the committed entry at `index` can have `term`. A compacted entry cannot have a higher term than
+ * the snapshot.
+ */
 function mayBe(log: RaftLog, index: LogIndex, term: Term): boolean {
   const known = log.termAt(index);
   return known === undefined ? term <= (log.termAt(log.baseIndex) ?? 0) : term === known;
@@ -48,6 +54,6 @@ function mayBe(log: RaftLog, index: LogIndex, term: Term): boolean {
 
 function incomplete(log: RaftLog, { from }: Append, index: LogIndex): ForgottenError {
   return new ForgottenError(
-    `${from} leads without the entries from ${index} on, which are committed up to ${log.commitIndex} (I7)`,
+    `leader ${from} is missing committed entries from index ${index}; the local commit index is ${log.commitIndex} (I7)`,
   );
 }

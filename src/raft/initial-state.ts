@@ -1,4 +1,4 @@
-/** What a replica begins with. Pure. */
+/** Builds the initial Raft state of a replica. */
 
 import type { RaftConfig } from './config.js';
 import type { RaftLog } from './log.js';
@@ -10,7 +10,7 @@ interface Vote {
   readonly votedFor: BrokerId | undefined;
 }
 
-/** The state of a replica that starts, fresh or from what a restart recovered. */
+/** Returns the starting state of a new or recovered replica. */
 export function initialState(config: RaftConfig, log: RaftLog, hardState: Vote): RaftState {
   const { founder } = config;
   const isFirstTerm = hardState.term === 0;

@@ -1,4 +1,4 @@
-/** What a leader does: opens its term, replicates, commits, watches its quorum. Pure. */
+/** Leader logic: starting a term, replicating and committing entries, and CheckQuorum. */
 
 import { invariant } from '../base/invariant.js';
 import type { AppendReply } from './messages.js';
@@ -14,7 +14,7 @@ import { asLogIndex, type BrokerId, ENTRY_KIND, type EntryKind, type LogIndex, t
 const EMPTY = new Uint8Array(0);
 const NOTHING = asLogIndex(0);
 
-/** Why a proposal was refused; nothing was appended. */
+/** Reason for rejecting a proposal. No entry was appended. */
 export type ProposeRefusal = 'notLeader' | 'transferring' | 'notEnoughReplicas' | 'uncommittedBytesExceeded';
 
 export type ProposeResult =
@@ -22,11 +22,11 @@ export type ProposeResult =
   | { readonly ok: false; readonly reason: ProposeRefusal };
 
 /**
- * Takes the leadership of the current term and opens it with a no-op (Raft section 8). Not the first term of a founder:
- * nothing can have been committed before it, and all logs are equal, as they are empty.
+ * Becomes the leader of the current term and appends a no-op entry (Raft section 8). An initial leader skips the
+ * no-op in term 1, because all logs are empty and nothing can have been committed.
  */
 export function becomeLeader(state: RaftState, nowMs: number): void {
-  invariant(state.role === 'candidate', 'only a candidate becomes leader', { role: state.role });
+  invariant(state.role === 'candidate', 'only a candidate may become leader', { role: state.role });
   const opensLog = state.config.founder !== undefined && state.term === 1;
   const next = asLogIndex(state.log.lastIndex + 1);
   const progress = new Map<BrokerId, Progress>();
@@ -56,7 +56,7 @@ export function becomeLeader(state: RaftState, nowMs: number): void {
   if (!opensLog) state.log.append({ index: next, term: state.term, kind: ENTRY_KIND.NOOP, payload: EMPTY });
 }
 
-/** Appends one entry to the leader's log; it is sent and written with the next Ready. */
+/** Appends one entry to the leader's log. The next `Ready` replicates and persists it. */
 export function propose(state: RaftState, kind: EntryKind, payload: Uint8Array): ProposeResult {
   const { leadership } = state;
   if (leadership === undefined) return { ok: false, reason: 'notLeader' };
@@ -83,7 +83,7 @@ export function onAppendReply(state: RaftState, nowMs: number, reply: AppendRepl
   if (leadership === undefined || progress === undefined || reply.term < state.term) return;
   progress.answeredRound(reply.readRound);
   if (reply.accepted) {
-    invariant(reply.matchIndex <= state.log.lastIndex, 'a match is inside the log (I16)', {
+    invariant(reply.matchIndex <= state.log.lastIndex, 'a match index must not exceed the last index (I16)', {
       match: reply.matchIndex,
       last: state.log.lastIndex,
     });
@@ -97,8 +97,8 @@ export function onAppendReply(state: RaftState, nowMs: number, reply: AppendRepl
 }
 
 /**
- * Commits what a quorum has durable, this leader's own disk included only as far as it is written, and
- * only onto an entry of the current term (Raft section 5.4.2, figure 8; I5, I6).
+ * Advances the commit index to the highest entry of the current term that is durable on a quorum (Raft section
+ * 5.4.2, figure 8; I5, I6). The leader counts its own log only up to its durable index.
  */
 export function advanceCommit(state: RaftState, nowMs: number): void {
   const { leadership, log } = state;
@@ -115,7 +115,7 @@ export function advanceCommit(state: RaftState, nowMs: number): void {
   if (log.membershipIndex !== membershipIndex) followMembership(state, nowMs);
 }
 
-/** What is committed counts no more against the bound. */
+/** Subtracts committed entries from the uncommitted byte count. */
 function release(leadership: Leadership, index: LogIndex): void {
   let done = 0;
   for (const entry of leadership.uncommitted) {
@@ -126,7 +126,9 @@ function release(leadership: Leadership, index: LogIndex): void {
   leadership.uncommitted.splice(0, done);
 }
 
-/** Takes into account, as a leader, that another membership is in force. */
+/**
+ * Updates the leader's state after a membership change is committed. Resigns if the leader is no longer a voter.
+ */
 function followMembership(state: RaftState, nowMs: number): void {
   const { leadership, log } = state;
   if (!isVoter(state)) {
@@ -143,11 +145,11 @@ function followMembership(state: RaftState, nowMs: number): void {
   }
   watchQuorum(state, nowMs);
   expireTransfer(state, nowMs);
-  // A smaller quorum may have more already.
+  // The new membership may have a smaller quorum that already stores more entries.
   advanceCommit(state, nowMs);
 }
 
-/** Sends every live follower what it lacks, as far as its window is open. */
+/** Sends pending entries or snapshot chunks to each live follower, up to its in-flight limit. */
 export function fillAppends(state: RaftState, nowMs: number): void {
   const { leadership, log } = state;
   if (leadership === undefined) return;
@@ -158,24 +160,24 @@ export function fillAppends(state: RaftState, nowMs: number): void {
   for (const [peer, progress] of leadership.progress) {
     if (!state.alive.has(peer)) continue;
     while (progress.isOpen(tuning) && lacksSomething(state, leadership, progress, isCommitDue)) {
-      // The entry before the next one is gone, and with it the term that an append would name.
+      // The previous entry was compacted, so `prevLogTerm` is unavailable and the follower needs a snapshot.
       const gone = progress.next <= log.baseIndex;
       if (gone || progress.state === 'snapshot') sendChunk(state, nowMs, peer, progress);
       else sendAppend(state, leadership, nowMs, peer, progress);
     }
-    // With its window closed, its next answer is what is waited for.
+    // A follower with a full window needs no commit timer, because its next response triggers another send.
     if (progress.commitSent < log.commitIndex && progress.isOpen(tuning)) doesCommitWait = true;
   }
   leadership.commitDueMs = doesCommitWait ? Math.min(leadership.commitDueMs, nowMs + rideMs) : Infinity;
 }
 
-/** Counts on nothing that a follower had. */
+/** Resets a follower's progress, discarding its match index. */
 export function startOver({ leadership, log }: RaftState, follower: BrokerId): void {
   if (leadership?.progress.has(follower) !== true) return;
   leadership.progress.set(follower, new Progress(asLogIndex(log.lastIndex + 1)));
 }
 
-/** Starts over with followers that have been silent for too long on a live link (B35). */
+/** Returns followers to the probe state if they have not responded within `retransmitMs` on a live link (B35). */
 export function retransmit(state: RaftState, nowMs: number): void {
   for (const [peer, progress] of state.leadership?.progress ?? []) {
     const dueMs = retransmitDueMs(state, peer, progress);
@@ -183,7 +185,10 @@ export function retransmit(state: RaftState, nowMs: number): void {
   }
 }
 
-/** When the leader must look again: silence of a follower, loss of the quorum, a commit index to tell, end of a transfer. */
+/**
+ * Returns the leader's earliest timer deadline: retransmission, CheckQuorum, commit index propagation or transfer
+ * timeout.
+ */
 export function leaderDeadlineMs(state: RaftState, leadership: Leadership): number {
   const { checkQuorumDeadlineMs, commitDueMs, transfer } = leadership;
   let deadlineMs = Math.min(checkQuorumDeadlineMs, commitDueMs, transfer?.deadlineMs ?? Infinity);
@@ -193,7 +198,7 @@ export function leaderDeadlineMs(state: RaftState, leadership: Leadership): numb
   return deadlineMs;
 }
 
-/** Sets or lifts the time by which a leader without a quorum steps down (CheckQuorum). */
+/** Starts the CheckQuorum timer if no quorum is reachable, and clears it otherwise. */
 export function watchQuorum(state: RaftState, nowMs: number): void {
   const { leadership } = state;
   if (leadership === undefined) return;
@@ -228,7 +233,9 @@ function sendAppend(
 ): void {
   const prevLogIndex = asLogIndex(progress.next - 1);
   const prevLogTerm = state.log.termAt(prevLogIndex);
-  invariant(prevLogTerm !== undefined, 'the entry before the next one is in the log', { prevLogIndex });
+  invariant(prevLogTerm !== undefined, 'the entry before the next index must be in the log', {
+    prevLogIndex,
+  });
   const isBehind = progress.next <= state.log.lastIndex;
   const entries = isBehind ? state.log.entries(progress.next, state.config.tuning.appendBytesMax) : [];
   if (isBehind && entries.length === 0) {

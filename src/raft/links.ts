@@ -1,6 +1,6 @@
 /**
- * What the links to other brokers mean for a replica. Whether one is up is decided outside, for all groups of a
- * pair of brokers at once. Pure.
+ * Handles changes in the state of links to other brokers. Failure detection runs outside Raft, once per pair of
+ * brokers for all groups.
  */
 
 import { lostPeer, openFirstTerm } from './election.js';
@@ -9,7 +9,7 @@ import { type RaftState, scheduleFirstCampaign, watchLeader } from './state.js';
 import { expireTransfer } from './transfer.js';
 import type { BrokerId } from './types.js';
 
-/** Begins to take part, with the brokers whose links are up. */
+/** Starts the replica. `alive` lists the peers whose links are up. */
 export function begin(state: RaftState, nowMs: number, alive: Iterable<BrokerId>): void {
   for (const peer of alive) state.alive.add(peer);
   state.alive.delete(state.config.id);
@@ -20,7 +20,7 @@ function join(state: RaftState, nowMs: number): void {
   if (!openFirstTerm(state, nowMs)) scheduleFirstCampaign(state, nowMs);
 }
 
-/** The link to a broker is up: what was sent before may be lost. */
+/** Handles a link coming up. Messages sent to the peer earlier may have been lost. */
 export function linkUp(state: RaftState, nowMs: number, peer: BrokerId): void {
   if (peer === state.config.id) return;
   state.alive.add(peer);
@@ -32,8 +32,8 @@ export function linkUp(state: RaftState, nowMs: number, peer: BrokerId): void {
 }
 
 /**
- * The connection to a broker broke and stands again, and the link was never down. The broker may have another life
- * behind it, or have let this replica go meanwhile: a leader there is believed until it is heard, but not for ever.
+ * Handles a reconnect during which the link was never reported down. The peer may have restarted or dropped this
+ * replica, so if it is the leader, it must make contact within `unconfirmedLeaderMs`.
  */
 export function linkRenewed(state: RaftState, nowMs: number, peer: BrokerId): void {
   linkUp(state, nowMs, peer);
@@ -42,7 +42,7 @@ export function linkRenewed(state: RaftState, nowMs: number, peer: BrokerId): vo
   state.electionDeadlineMs = nowMs + state.config.tuning.unconfirmedLeaderMs;
 }
 
-/** A broker is suspected dead or cut off. */
+/** Handles a link going down because the peer is suspected to have failed or to be unreachable. */
 export function linkDown(state: RaftState, nowMs: number, peer: BrokerId): void {
   state.alive.delete(peer);
   state.leadership?.leaving.delete(peer);

@@ -1,10 +1,9 @@
 /**
- * The Raft view of a group's log: terms by index, the commit index, and how far the disk has got. Pure.
+ * The Raft log of one replica: the term of each entry, the commit index and the durable index.
  *
- * Pointers, all inclusive: base <= commit <= last, durable <= last. `base` is the last entry that is gone:
- * the snapshot stands for it and all before. `durable` may be behind `commit` (a quorum of others has the
- * entries) or ahead of it. Entries that `takeUnwritten` handed over are read back through the
- * `EntrySource`; newer ones are held here.
+ * All indexes are inclusive, with base <= commit <= last and durable <= last. `base` is the last entry covered by
+ * the snapshot. `durable` can be lower than `commit` if a quorum of other replicas has the entries. Entries are
+ * held in memory until `takeUnwritten` passes them to storage, and are then read through the `EntrySource`.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -14,48 +13,48 @@ import { type MembershipAt, Memberships } from './memberships.js';
 import { type RecoveredTerms, Terms } from './terms.js';
 import { asLogIndex, asTerm, type Entry, ENTRY_KIND, type LogIndex, type Term } from './types.js';
 
-/** What a log begins with once its oldest entries are gone. */
+/** A snapshot, which replaces a prefix of the log. */
 export interface Snapshot {
-  /** The last entry that it stands for, and its term. */
+  /** Index of the last entry that the snapshot covers. `term` is the term of that entry. */
   readonly index: LogIndex;
   readonly term: Term;
-  /** In force at `index`. */
+  /** The membership that was active at `index`. */
   readonly membership: Membership;
-  /** The state machine's part; opaque to Raft. */
+  /** Serialized state machine data, opaque to Raft. */
   readonly data: Uint8Array;
 }
 
-/** Where entries are read once they have been handed over. */
+/** Reads entries that have been passed to storage. */
 export interface EntrySource {
   /**
-   * Entries in [from, to), at least one, stopping before `bytesMax` payload bytes are exceeded. None when they cannot be
-   * read for now: the leader tries again a little later.
+   * Returns entries in [from, to), up to `bytesMax` payload bytes but at least one entry. Returns no entries if
+   * they are temporarily unreadable, in which case the leader retries later.
    */
   entries(from: LogIndex, to: LogIndex, bytesMax: number): readonly Entry[];
 }
 
 /**
- * Told of every change of the log, in order, as it happens: what is on top (offsets, pending commands)
- * stays in step with the log, not with the disk.
+ * Receives every log change synchronously and in order, before it is durable. This keeps derived state, such as
+ * offsets and pending commands, consistent with the in-memory log.
  */
 export interface LogObserver {
   appended(entry: Entry): void;
-  /** Entries at `index` and above are gone. */
+  /** Called when the entries at `index` and above are truncated. */
   truncatedFrom(index: LogIndex): void;
-  /** The whole log, and what was made of it, is replaced by a snapshot of a later state. */
+  /** Called when a newer snapshot replaces the whole log and all state derived from it. */
   restored(snapshot: Snapshot): void;
 }
 
-/** What a restart recovers. */
+/** The log state recovered from disk on restart. */
 export interface RecoveredLog extends RecoveredTerms {
-  /** What the log begins with; undefined for one that is whole. */
+  /** The latest snapshot, or undefined if the log was never compacted. */
   readonly snapshot: Snapshot | undefined;
-  /** Those of the entries that the log has, ascending. */
+  /** The membership entries in the log, in ascending index order. */
   readonly memberships: readonly MembershipAt[];
   readonly lastIndex: LogIndex;
 }
 
-/** What the disk does not have yet: the snapshot if it is new, and the entries behind. */
+/** Data that has not been passed to storage yet: a new snapshot, if any, and the entries after it. */
 export interface Unwritten {
   readonly snapshot: Snapshot | undefined;
   readonly entries: readonly Entry[];
@@ -70,14 +69,14 @@ export class RaftLog {
   readonly #terms: Terms;
   #memberships: Memberships;
   #snapshot: Snapshot | undefined;
-  /** The snapshot is not handed over yet. */
+  /** Whether the snapshot has yet to be passed to storage. */
   #snapshotUnwritten = false;
   #unwritten: Entry[] = [];
   readonly #durable: Durable;
   #last: LogIndex;
   #commit: LogIndex;
 
-  /** @param initial In force before the first membership of the log. */
+  /** @param initial The membership that applies before the first membership entry. */
   constructor(
     source: EntrySource,
     initial: Membership,
@@ -98,35 +97,39 @@ export class RaftLog {
     this.#last = recovered?.lastIndex ?? BEFORE_FIRST;
     if (recovered !== undefined) this.#terms.recover(recovered, this.#last);
     this.#durable = new Durable(this.#last);
-    invariant(base <= this.#last && commit <= this.#last, 'base and commit index are inside the log (I14)', {
-      base,
-      commit,
-      last: this.#last,
-    });
+    invariant(
+      base <= this.#last && commit <= this.#last,
+      'the base and commit indexes must not exceed the last index (I14)',
+      {
+        base,
+        commit,
+        last: this.#last,
+      },
+    );
     this.#commit = asLogIndex(Math.max(commit, base));
   }
 
-  /** The last entry that is gone; 0 while none is. */
+  /** Index of the last entry covered by the snapshot, or 0 if there is no snapshot. */
   get baseIndex(): LogIndex {
     return this.#snapshot?.index ?? BEFORE_FIRST;
   }
 
-  /** What the log begins with; undefined while nothing is gone. */
+  /** The latest snapshot, or undefined if the log was never compacted. */
   get snapshot(): Snapshot | undefined {
     return this.#snapshot;
   }
 
-  /** In force. */
+  /** The active membership, which is the latest one known to be committed. */
   get membership(): Membership {
     return this.#memberships.inForce(this.#commit).membership;
   }
 
-  /** The entry that holds it; 0 for the one that the group was made with. */
+  /** Log index of the active membership, or 0 for the initial membership. */
   get membershipIndex(): LogIndex {
     return this.#memberships.inForce(this.#commit).index;
   }
 
-  /** The last in the log, whether it is in force or not. */
+  /** The latest membership in the log, whether or not it is committed. */
   get newestMembership(): MembershipAt {
     return this.#memberships.newest;
   }
@@ -139,12 +142,12 @@ export class RaftLog {
     return this.termAt(this.#last) ?? ZERO_TERM;
   }
 
-  /** Every entry up to here is on this replica's disk. */
+  /** Highest log index that is durable on this replica. */
   get durableIndex(): LogIndex {
     return this.#durable.index;
   }
 
-  /** Every entry up to here has been handed over to be written. */
+  /** Highest log index that has been submitted to storage. */
   get handedOutIndex(): LogIndex {
     return this.#durable.handedOutIndex;
   }
@@ -153,20 +156,26 @@ export class RaftLog {
     return this.#commit;
   }
 
-  /** Term of the entry at `index`; 0 at index 0; undefined beyond the end, and before the base. */
+  /**
+   * Returns the term of the entry at `index`, 0 for index 0, or undefined if `index` is below the base or above the
+   * last index.
+   */
   termAt(index: LogIndex): Term | undefined {
     return index > this.#last ? undefined : this.#terms.at(index);
   }
 
-  /** True when a candidate's log is at least as complete as this one (Raft section 5.4.1). */
+  /** Returns whether a candidate's log is at least as up to date as this log (Raft section 5.4.1). */
   isUpToDate(lastIndex: LogIndex, lastTerm: Term): boolean {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.#last);
   }
 
-  /** Appends a leader's own entry. */
+  /** Appends one entry at the end of the log. */
   append(entry: Entry): void {
-    invariant(entry.index === this.#last + 1, 'a log has no gaps', { index: entry.index, last: this.#last });
-    invariant(entry.term >= this.lastTerm, 'terms never fall along a log');
+    invariant(entry.index === this.#last + 1, 'log indexes must be contiguous', {
+      index: entry.index,
+      last: this.#last,
+    });
+    invariant(entry.term >= this.lastTerm, 'entry terms must not decrease');
     this.#terms.push(entry.index, entry.term);
     if (entry.kind === ENTRY_KIND.MEMBERSHIP) {
       this.#memberships.push(entry.index, decodeMembership(entry.payload));
@@ -177,12 +186,12 @@ export class RaftLog {
   }
 
   /**
-   * Stores a leader's entries behind a prefix that matches, as a follower (Raft section 5.3).
+   * Appends entries from the leader after the matching index `prev` (Raft section 5.3).
    *
-   * Entries that are here already are skipped, so a late or repeated append never truncates; only a
-   * real conflict does, and never at or below the commit index (I7).
+   * Skips entries that are already in the log, so a delayed or duplicate append never truncates it. Only a
+   * conflicting term causes truncation, and never at or below the commit index (I7).
    *
-   * @returns Index of the last of `entries`, or `prev` when there are none.
+   * @returns The index of the last of `entries`, or `prev` if there are none.
    */
   appendAfter(prev: LogIndex, entries: readonly Entry[]): LogIndex {
     let skipped = 0;
@@ -199,9 +208,12 @@ export class RaftLog {
     return asLogIndex(prev + entries.length);
   }
 
-  /** Entries in [from, last], at least one, up to `bytesMax` payload bytes; none when they cannot be read for now. */
+  /**
+   * Returns entries starting at `from`, up to `bytesMax` payload bytes but at least one entry. Returns no entries
+   * if they are temporarily unreadable.
+   */
   entries(from: LogIndex, bytesMax: number): readonly Entry[] {
-    invariant(from > this.baseIndex && from <= this.#last, 'reading inside the log', {
+    invariant(from > this.baseIndex && from <= this.#last, 'a read must start within the log', {
       from,
       base: this.baseIndex,
       last: this.#last,
@@ -221,23 +233,26 @@ export class RaftLog {
   }
 
   /**
-   * Where the logs may agree at or below `index`, given that the other log has `term` there: the last
-   * index whose term is not above. One probe for each term at most, on either side (etcd/raft,
-   * `findConflictByTerm`).
+   * Returns the highest index at or below `index` whose term is at most `term`. This is the last position at which
+   * the local log can match a log that has `term` at `index`. It limits backtracking to one probe per term
+   * (etcd/raft, `findConflictByTerm`).
    */
   findConflictByTerm(index: LogIndex, term: Term): LogIndex {
     return this.#terms.lastNotAbove(asLogIndex(Math.min(index, this.#last)), term);
   }
 
-  /** Advances the commit index; never moves it back. */
+  /** Advances the commit index to `index` if that is higher. Returns whether the commit index changed. */
   commitTo(index: LogIndex): boolean {
     if (index <= this.#commit) return false;
-    invariant(index <= this.#last, 'commit stays inside the log', { index, last: this.#last });
+    invariant(index <= this.#last, 'the commit index must not exceed the last index', {
+      index,
+      last: this.#last,
+    });
     this.#commit = index;
     return true;
   }
 
-  /** Hands over what is to be written with write `sequence`. */
+  /** Returns the unwritten snapshot and entries, and marks them as submitted in write `sequence`. */
   takeUnwritten(sequence: number): Unwritten {
     const entries = this.#unwritten;
     const snapshot = this.#snapshotUnwritten ? this.#snapshot : undefined;
@@ -252,13 +267,13 @@ export class RaftLog {
   }
 
   /**
-   * Forgets the entries up to `index`, for which `data`, a snapshot of the state machine, stands from now on.
-   * They are committed and on disk.
+   * Replaces the entries up to `index` with the state machine snapshot `data`. The entries must be committed and
+   * durable.
    */
   compact(index: LogIndex, data: Uint8Array): void {
     const term = this.termAt(index);
     const known = index > this.baseIndex && index <= Math.min(this.#commit, this.durableIndex);
-    invariant(known && term !== undefined, 'only what is committed and durable is compacted (I14)', {
+    invariant(known && term !== undefined, 'only committed and durable entries may be compacted (I14)', {
       index,
       base: this.baseIndex,
       commit: this.#commit,
@@ -270,11 +285,11 @@ export class RaftLog {
   }
 
   /**
-   * Replaces the whole log by a leader's snapshot of what this replica lacks (Raft section 7). What is on
-   * disk of the log before, as far as it is committed, is a part of what the snapshot stands for.
+   * Replaces the whole log with a snapshot from the leader (Raft section 7). The committed prefix of the old log
+   * still counts as durable, because the snapshot covers it.
    */
   restore(snapshot: Snapshot): void {
-    invariant(snapshot.index > this.#commit, 'a snapshot replaces only an earlier state (I14)', {
+    invariant(snapshot.index > this.#commit, 'a restored snapshot must be ahead of the commit index (I14)', {
       index: snapshot.index,
       commit: this.#commit,
     });
@@ -294,14 +309,14 @@ export class RaftLog {
     this.#snapshotUnwritten = true;
   }
 
-  /** Learns that write `sequence` and all before it are on disk. */
+  /** Records that all writes up to `sequence` are durable. */
   persisted(sequence: number): void {
     this.#durable.persisted(sequence);
-    invariant(this.durableIndex <= this.#last, 'nothing beyond the log is durable');
+    invariant(this.durableIndex <= this.#last, 'the durable index must not exceed the last index');
   }
 
   #truncateFrom(index: LogIndex): void {
-    invariant(index > this.#commit, 'a committed entry is never truncated (I7)', {
+    invariant(index > this.#commit, 'a committed entry must not be truncated (I7)', {
       index,
       commit: this.#commit,
     });

@@ -1,8 +1,8 @@
 /**
- * The replicas of a Raft group: voters and learners. Pure.
+ * The membership of a Raft group: its voters and learners.
  *
- * The membership is in the log: an entry of kind MEMBERSHIP holds the whole of it. When it is in force is
- * told in memberships.ts. Before the first such entry the membership is the one that the group was made with.
+ * Each MEMBERSHIP log entry holds a complete membership. The group's initial membership applies before the first
+ * such entry. memberships.ts describes when a membership takes effect.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -10,24 +10,24 @@ import type { BrokerId } from './types.js';
 import { type UnknownForm, unknownVersion } from './unknown-form.js';
 
 export interface Membership {
-  /** Count in quorums, vote and lead. In order of preference: the preferred leader first. */
+  /** Replicas that count toward quorums and can become leader, in order of preference. */
   readonly voters: readonly BrokerId[];
-  /** Get the log and count for nothing (thesis section 4.2.1). */
+  /** Replicas that receive the log but do not count toward quorums (Ongaro's thesis, section 4.2.1). */
   readonly learners: readonly BrokerId[];
 }
 
-/** First character of the payload; another one is another layout. */
+/** Format version, stored at the start of the payload. */
 const VERSION = '1';
-/** More of it is not looked at to find out that it is another one. */
+/** Number of payload bytes to read when checking the version. */
 const VERSION_BYTES_MAX = 8;
 const BROKER_ID = /^[A-Za-z0-9._-]{1,64}$/;
 
-/** Layout, in ASCII so that people can read it: version ";" voters ";" learners, names parted by ",". */
+/** Encodes a membership as readable ASCII: `version;voters;learners`, with comma-separated broker IDs. */
 export function encodeMembership({ voters, learners }: Membership): Uint8Array {
   const all = [...voters, ...learners];
   invariant(
     all.every((id) => BROKER_ID.test(id)),
-    'brokers have names of the allowed form',
+    'broker IDs must be valid',
     { members: all.join() },
   );
   checkDistinct({ voters, learners });
@@ -35,17 +35,27 @@ export function encodeMembership({ voters, learners }: Membership): Uint8Array {
   return Uint8Array.from(text, (character) => character.charCodeAt(0));
 }
 
-/** What of a membership this release does not know. */
+/**
+ * Checks the version of a membership entry. Returns the unsupported format, or undefined if this release can read
+ * it.
+ */
 export function unknownMembership(payload: Uint8Array): UnknownForm | undefined {
   const [version] = textOf(payload.subarray(0, VERSION_BYTES_MAX)).split(';');
-  return unknownVersion('a membership', version, VERSION);
+  return unknownVersion('a membership entry', version, VERSION);
 }
 
-/** Reads what `encodeMembership` wrote. @throws InvariantError for anything else. */
+/**
+ * Decodes the output of `encodeMembership`.
+ *
+ * @throws InvariantError if the payload is malformed.
+ */
 export function decodeMembership(payload: Uint8Array): Membership {
   const [version, voters, learners, ...rest] = textOf(payload).split(';');
-  invariant(version === VERSION, 'a membership of a known version', { version });
-  invariant(voters !== undefined && learners !== undefined && rest.length === 0, 'a whole membership');
+  invariant(version === VERSION, 'a membership entry must have a supported version', { version });
+  invariant(
+    voters !== undefined && learners !== undefined && rest.length === 0,
+    'a membership entry must have three fields',
+  );
   const membership = { voters: names(voters), learners: names(learners) };
   checkDistinct(membership);
   return membership;
@@ -57,20 +67,20 @@ function textOf(payload: Uint8Array): string {
 
 function checkDistinct({ voters, learners }: Membership): void {
   const all = [...voters, ...learners];
-  invariant(new Set(all).size === all.length, 'members are distinct', { members: all.join() });
+  invariant(new Set(all).size === all.length, 'members must be distinct', { members: all.join() });
 }
 
 function names(text: string): readonly BrokerId[] {
   const found = text === '' ? [] : text.split(',');
   invariant(
     found.every((id) => BROKER_ID.test(id)),
-    'brokers have names of the allowed form',
+    'broker IDs must be valid',
     { text },
   );
   return found;
 }
 
-/** True when both name the same voters and the same learners, in whatever order. */
+/** Returns whether two memberships have the same voters and learners, ignoring order. */
 export function sameMembers(a: Membership, b: Membership): boolean {
   return sameNames(a.voters, b.voters) && sameNames(a.learners, b.learners);
 }

@@ -1,52 +1,52 @@
 /**
- * The memberships of a log: the one before it, and those of its entries. Pure.
+ * Tracks the memberships in a Raft log: the one at its base, and those in its entries.
  *
- * A membership is in force on a replica that knows it committed, as in etcd/raft; not from its append, as in
- * Ongaro's thesis (section 4.1). There a voter that is being removed, and has the longest log, neither
- * campaigns nor lets others win, until enough of the rest come back (thesis figure 4.6).
+ * A membership takes effect on a replica when the replica knows that it is committed, as in etcd/raft. In Ongaro's
+ * thesis (section 4.1), it takes effect when it is appended. With that rule, a voter that is being removed and has
+ * the longest log can neither campaign nor let others win until enough other voters return (thesis figure 4.6).
  *
- * What is known does not depend on the commit index alone, which a restart may forget: a leader appends a
- * membership only when the one before it is committed (changes.ts), so of those in a log all but the newest
- * are committed. So any two replicas that could be elected in one term use memberships that are equal or
- * neighbours, and their majorities share a voter (I3, I12): one that uses an older membership still lacks the
- * entry of the newest, which a majority of the one between them has on disk.
+ * The active membership does not depend only on the commit index, which a restart can lose. A leader appends a
+ * membership only after the previous one is committed (changes.ts), so every membership in a log except the newest
+ * is committed. Two replicas that could win the same term therefore use equal or consecutive memberships, whose
+ * majorities overlap (I3, I12). A replica with an older membership cannot win, because it lacks an entry that is
+ * durable on a majority of the intermediate membership.
  */
 
 import { invariant } from '../base/invariant.js';
 import type { Membership } from './membership.js';
 import type { LogIndex } from './types.js';
 
-/** A membership, and the entry that holds it; 0 for the one that the group was made with. */
+/** A membership and the index of its log entry. The index is 0 for the initial membership. */
 export interface MembershipAt {
   readonly index: LogIndex;
   readonly membership: Membership;
 }
 
 export class Memberships {
-  /** That before the log first, then those in it, ascending. */
+  /** The membership at the base of the log, followed by those in its entries in ascending index order. */
   #known: MembershipAt[];
 
   constructor(before: MembershipAt, later: readonly MembershipAt[]) {
     this.#known = [before, ...later];
   }
 
-  /** The last in the log, committed or not. */
+  /** The latest membership in the log, whether or not it is committed. */
   get newest(): MembershipAt {
     const newest = this.#known.at(-1);
-    invariant(newest !== undefined, 'a log has a membership');
+    invariant(newest !== undefined, 'a log must have a membership');
     return newest;
   }
 
-  /** In force for a replica that knows of commits up to `commit`. */
+  /** Returns the active membership for a replica whose commit index is `commit`. */
   inForce(commit: LogIndex): MembershipAt {
     const { newest } = this;
     return newest.index <= commit ? newest : (this.#known.at(-2) ?? newest);
   }
 
-  /** The last at or before `index`, which is not before the log. */
+  /** Returns the latest membership at or before `index`, which must not be below the base of the log. */
   at(index: LogIndex): MembershipAt {
     const found = this.#known.findLast((one) => one.index <= index);
-    invariant(found !== undefined, 'there is a membership at every index of the log', { index });
+    invariant(found !== undefined, 'every log index must have a membership', { index });
     return found;
   }
 
@@ -54,12 +54,12 @@ export class Memberships {
     this.#known.push({ index, membership });
   }
 
-  /** Forgets those of the entries at `index` and behind, which are not committed. */
+  /** Removes the uncommitted memberships at `index` and above. */
   cutFrom(index: LogIndex): void {
     while (this.#known.length > 1 && this.newest.index >= index) this.#known.pop();
   }
 
-  /** Forgets what was before the one at `index`. */
+  /** Discards the memberships that precede the one that applies at `index`. */
   beginAfter(index: LogIndex): void {
     this.#known = [this.at(index), ...this.#known.filter((one) => one.index > index)];
   }

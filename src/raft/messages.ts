@@ -1,4 +1,4 @@
-/** Messages between the replicas of one group. Pure; their wire form is proto/bellwether/raft/v1. */
+/** Raft messages exchanged by the replicas of a group. proto/bellwether/raft/v1 defines their wire format. */
 
 import type { Membership } from './membership.js';
 import type { BrokerId, Entry, LogIndex, Term } from './types.js';
@@ -6,128 +6,131 @@ import type { BrokerId, Entry, LogIndex, Term } from './types.js';
 interface Addressed {
   readonly from: BrokerId;
   readonly to: BrokerId;
-  /** Current term of the sender, except in a pre-vote (see there). */
+  /** The sender's current term, except in a pre-vote request (see `VoteRequest.preVote`). */
   readonly term: Term;
 }
 
 /**
- * How far the sender knows the log to be committed: whoever has the same entry there learns it too. A replica
- * that a restart made forget that a membership is committed may else need votes that it never gets (raft-rs,
- * "maybe_commit_by_vote").
+ * The sender's commit index, carried in vote messages. A receiver with the same entry at that index advances its
+ * own commit index. Without this, a replica that restarted and lost the commit of a membership change could wait
+ * forever for votes from the old voters (raft-rs, "maybe_commit_by_vote").
  */
 export interface CommitClaim {
   readonly commitIndex: LogIndex;
-  /** Term of the entry there. */
+  /** Term of the entry at `commitIndex`. */
   readonly commitTerm: Term;
 }
 
-/** Asks for a vote (Raft section 5.2), or whether one would be given (Ongaro's thesis section 9.6). */
+/** Requests a vote (Raft section 5.2) or a pre-vote (Ongaro's thesis, section 9.6). */
 export interface VoteRequest extends Addressed, CommitClaim {
   readonly kind: 'voteRequest';
-  /** For a pre-vote `term` is the term that the candidate would campaign in, one above its own. */
+  /** Whether this is a pre-vote. If so, `term` is the candidate's current term plus one. */
   readonly preVote: boolean;
-  /** The leader itself asked for this campaign, so that voters must not stick to it. */
+  /** Whether the leader requested this campaign. If so, voters ignore leader stickiness. */
   readonly leadershipTransfer: boolean;
   readonly lastLogIndex: LogIndex;
   readonly lastLogTerm: Term;
 }
 
-/** Answers a `VoteRequest`. Sent only once the vote is durable. */
+/** The response to a `VoteRequest`. Sent only after the vote is durable. */
 export interface VoteReply extends Addressed, CommitClaim {
   readonly kind: 'voteReply';
   readonly preVote: boolean;
-  /** Term of the request: tells answers to an earlier campaign from those to this one. */
+  /** Term of the request, used to discard responses from an earlier campaign. */
   readonly requestedTerm: Term;
   readonly granted: boolean;
 }
 
-/** Replicates entries, or with none carries the commit index (Raft section 5.3). */
+/** Raft's AppendEntries request (section 5.3). An append without entries still carries the commit index. */
 export interface Append extends Addressed {
   readonly kind: 'append';
   readonly prevLogIndex: LogIndex;
   readonly prevLogTerm: Term;
-  /** Inclusive. */
+  /** The leader's commit index (inclusive). */
   readonly leaderCommit: LogIndex;
-  /** At prevLogIndex + 1 and on, without gaps. */
+  /** Consecutive entries starting at `prevLogIndex` + 1. */
   readonly entries: readonly Entry[];
-  /** The last round of reads that the leader began in `term`; 0 for none so far. See reads.ts. */
+  /** The latest ReadIndex round that the leader started in `term`, or 0 if there is none. See reads.ts. */
   readonly readRound: number;
 }
 
-/** Answers an `Append`. Sent only once all that it claims is durable. */
+/** The response to an `Append`. Sent only after the state that it reports is durable. */
 export type AppendReply = AppendAccepted | AppendRejected;
 
 interface AppendAnswer extends Addressed {
   readonly kind: 'appendReply';
-  /** That of the request; 0 when the request was of an earlier term than `term`. */
+  /** The ReadIndex round from the request, or 0 if the request had an earlier term than `term`. */
   readonly readRound: number;
 }
 
 export interface AppendAccepted extends AppendAnswer {
   readonly accepted: true;
-  /** The logs are equal up to here, inclusive, and the follower has all of it on disk. */
+  /** Highest index at which the follower's log matches the leader's and is durable. */
   readonly matchIndex: LogIndex;
-  /** Commit index of the follower. */
+  /** The follower's commit index. */
   readonly commitIndex: LogIndex;
 }
 
 export interface AppendRejected extends AppendAnswer {
   readonly accepted: false;
-  /** prevLogIndex of the refused request. */
+  /** The `prevLogIndex` of the rejected request. */
   readonly rejectedIndex: LogIndex;
-  /** Where the leader should look for a match next, and the follower's term there. */
+  /** Index at which the leader should probe next. `hintTerm` is the follower's term at that index. */
   readonly hintIndex: LogIndex;
   readonly hintTerm: Term;
 }
 
-/** Why a leader hands over. Opaque to the core, which tells it to the successor. */
+/** Reason for a leadership transfer. Raft passes it to the new leader without interpreting it. */
 export type TransferCause = 'REQUESTED' | 'SHUTDOWN' | 'BALANCED' | 'REASSIGNED' | 'DISK_FULL';
 
-/** Orders a caught-up follower to campaign at once (Ongaro's thesis section 3.10). */
+/** Tells a caught-up follower to start an election immediately (Ongaro's thesis, section 3.10). */
 export interface TimeoutNow extends Addressed {
   readonly kind: 'timeoutNow';
   readonly cause: TransferCause;
-  /** Milliseconds for which the leader has refused writes, by its clock, when it gave the order. */
+  /** Time for which the leader had been blocking writes when it sent this message, on its own clock. */
   readonly blockedMs: number;
 }
 
-/** Which snapshot a message is about: all three are equal only for the same bytes. */
+/** Identifies a snapshot. Two snapshots have the same data only if all three fields match. */
 interface OfSnapshot {
-  /** The last entry that the snapshot stands for, and its term. */
+  /** Index of the last entry that the snapshot covers. `snapshotTerm` is the term of that entry. */
   readonly snapshotIndex: LogIndex;
   readonly snapshotTerm: Term;
-  /** CRC-32C of the whole data. */
+  /** CRC-32C of the complete snapshot data. */
   readonly checksum: number;
 }
 
 /**
- * One chunk of a snapshot, for a follower whose next entry the leader has no more (Raft section 7). The
- * first one is empty and asks how much of it the follower has already.
+ * One snapshot chunk, sent to a follower that needs entries that the leader has compacted (Raft section 7). The
+ * first chunk is empty and asks how many bytes the follower already has.
  */
 export interface InstallSnapshot extends Addressed, OfSnapshot {
   readonly kind: 'installSnapshot';
-  /** In force at `snapshotIndex`. */
+  /** The membership that was active at `snapshotIndex`. */
   readonly membership: Membership;
-  /** Bytes of the whole data. */
+  /** Total size of the snapshot data. */
   readonly totalBytes: number;
-  /** Byte of the data at which `chunk` begins. */
+  /** Byte position of `chunk` within the snapshot data. */
   readonly offset: number;
   readonly chunk: Uint8Array;
 }
 
-/** Answers an `InstallSnapshot`. Sent only once all that it claims is durable. */
+/** The response to an `InstallSnapshot`. Sent only after the state that it reports is durable. */
 export interface SnapshotReply extends Addressed, OfSnapshot {
   readonly kind: 'snapshotReply';
-  /** Bytes that the follower has, from the first on. */
+  /** Number of contiguous snapshot bytes that the follower has received. */
   readonly receivedBytes: number;
-  /** The follower has the snapshot, or a log that covers it, on disk: its log matches up to `snapshotIndex`. */
+  /**
+   * Whether the follower's durable log matches up to `snapshotIndex`, through this snapshot or through existing
+   * entries.
+   */
   readonly installed: boolean;
 }
 
-/** What a leader sends to have its log copied. */
+/** A replication request from a leader. */
 export type Replication = Append | InstallSnapshot;
 
-/** What a follower answers to it. */
+/** A follower's response to a replication request. */
 export type ReplicationReply = AppendReply | SnapshotReply;
 
 export type Message = VoteRequest | VoteReply | Replication | ReplicationReply | TimeoutNow;

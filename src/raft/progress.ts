@@ -1,9 +1,12 @@
 /**
- * What a leader knows of one follower's log, and how much is on the way to it. Pure.
+ * The leader's replication progress and flow control for one follower.
  *
- * All transitions are here. `probe`: the match is unknown; one append at a time. `replicate`: the
- * match is known; appends are pipelined within the window. `snapshot`: it needs entries that the leader has
- * no more; one chunk at a time. Invariant: match < next (I16).
+ * A follower is in one of three states:
+ * - `probe`: the match index is unknown, so the leader sends one append at a time.
+ * - `replicate`: the match index is known, so the leader pipelines appends up to the in-flight limits.
+ * - `snapshot`: the follower needs compacted entries, so the leader sends one snapshot chunk at a time.
+ *
+ * Invariant: match < next (I16).
  */
 
 import { crc32c } from '../base/crc32c.js';
@@ -22,42 +25,48 @@ interface Inflight {
   readonly bytes: number;
 }
 
-/** A snapshot on its way to a follower. Kept whole until it has arrived, even if the log has a newer one. */
+/** A snapshot transfer in progress. It retains the snapshot until it completes, even if the log has a newer one. */
 interface Sending {
   readonly snapshot: Snapshot;
   readonly checksum: number;
-  /** Undefined until the follower has said how much of it is there. */
+  /** Position of the next chunk. Undefined until the follower reports how many bytes it has. */
   nextByte: number | undefined;
 }
 
 export class Progress {
   state: 'probe' | 'replicate' | 'snapshot';
-  /** The logs are equal up to here and the follower has it on disk. */
+  /** Match index: the highest index at which the follower's durable log matches the leader's log. */
   match = asLogIndex(0);
-  /** Next entry to send. */
+  /** Next index: the first entry of the next append. */
   next: LogIndex;
-  /** Commit index that the follower confirmed, and the one last sent to it. */
+  /** The highest commit index that the follower has acknowledged. `commitSent` is the last one sent to it. */
   commitConfirmed = asLogIndex(0);
   commitSent = asLogIndex(0);
-  /** Last round of reads that was sent to it, and the last that it answered (reads.ts). */
+  /**
+   * The latest ReadIndex round sent to the follower. `readRoundAcked` is the latest that it acknowledged
+   * (reads.ts).
+   */
   readRoundSent = 0;
   readRoundAnswered = 0;
-  /** True in `probe` while an append is on the way, in `snapshot` while a chunk is. */
+  /** Whether a probe or a snapshot chunk is in flight. */
   probing = false;
-  /** In `snapshot` only. */
+  /** The snapshot transfer. Set only in the `snapshot` state. */
   sending: Sending | undefined;
-  /** When something unanswered was first sent or last answered; undefined when all is answered. */
+  /**
+   * Start of the retransmission timer: the first unacknowledged send or the latest response. Undefined if nothing
+   * is outstanding.
+   */
   waitingSinceMs: number | undefined;
   #inflight: Inflight[] = [];
   #inflightBytes = 0;
 
-  /** @param state `replicate` where it is known to have nothing. */
+  /** @param state Pass `replicate` if the follower's log is known to be empty. */
   constructor(next: LogIndex, state: 'probe' | 'replicate' = 'probe') {
     this.next = next;
     this.state = state;
   }
 
-  /** True when another append may be sent. */
+  /** Returns whether flow control allows another append. */
   isOpen(window: Window): boolean {
     if (this.state !== 'replicate') return !this.probing;
     return (
@@ -65,7 +74,7 @@ export class Progress {
     );
   }
 
-  /** Notes that an append with entries up to `last` was sent. */
+  /** Records that an append with entries up to `last` was sent. */
   sent(nowMs: number, last: LogIndex, bytes: number, commit: LogIndex): void {
     this.waitingSinceMs ??= nowMs;
     this.commitSent = commit;
@@ -73,35 +82,35 @@ export class Progress {
       this.probing = true;
       return;
     }
-    invariant(last >= this.next - 1, 'entries are sent in order', { last, next: this.next });
+    invariant(last >= this.next - 1, 'entries must be sent in order', { last, next: this.next });
     if (last < this.next) return;
     this.#inflight.push({ last, bytes });
     this.#inflightBytes += bytes;
     this.next = asLogIndex(last + 1);
   }
 
-  /** Its next entry cannot be read for now: sends nothing until a retransmission is due. */
+  /** Pauses replication until the next retransmission, because the next entry is temporarily unreadable. */
   stalled(nowMs: number): void {
     this.toProbe();
     this.probing = true;
     this.waitingSinceMs = nowMs;
   }
 
-  /** Notes that an append carried the last round of reads; `sent` notes the append itself. */
+  /** Records the ReadIndex round that an append carried. Call `sent` for the append itself. */
   sentRound(readRound: number): void {
     this.readRoundSent = readRound;
   }
 
   /**
-   * Takes in that a round of reads was answered, in the leader's own term. One that this progress never sent
-   * was sent before the member was removed and added again.
+   * Records that the follower acknowledged a ReadIndex round in the leader's term. Ignores a round that this object
+   * never sent, which happens if the follower was removed and added again.
    */
   answeredRound(readRound: number): void {
     if (readRound > this.readRoundSent) return;
     if (readRound > this.readRoundAnswered) this.readRoundAnswered = readRound;
   }
 
-  /** Takes an acceptance in. Returns true when the match moved. */
+  /** Handles a successful append response. Returns whether the match index advanced. */
   accepted(
     nowMs: number,
     match: LogIndex,
@@ -122,7 +131,7 @@ export class Progress {
       done += 1;
     }
     if (done > 0) this.#inflight = this.#inflight.slice(done);
-    invariant(this.#inflightBytes >= 0, 'inflight bytes are counted once');
+    invariant(this.#inflightBytes >= 0, 'the in-flight byte count must not be negative');
     const settled =
       this.match >= lastIndex &&
       this.commitConfirmed >= commitIndex &&
@@ -132,11 +141,11 @@ export class Progress {
   }
 
   /**
-   * Takes a rejection in: goes back to `next`. Returns false for a stale one, which must change nothing
-   * (etcd/raft, `MaybeDecrTo`).
+   * Handles a rejected append by moving the next index back to `next`. Returns false and changes nothing if the
+   * rejection is stale (etcd/raft, `MaybeDecrTo`).
    *
-   * A probe at the match itself that is rejected comes from a replica that was dropped and made anew, as a
-   * learner may be: what it had counts no more. Were the answer a late one, a probe would be lost for it.
+   * A rejected probe at the match index means that the replica was deleted and recreated, which can happen to a
+   * learner, so the match index is reset. If that rejection was only delayed, the reset costs one extra probe.
    */
   rejected(nowMs: number, rejectedIndex: LogIndex, next: LogIndex): boolean {
     if (rejectedIndex < this.match || this.state === 'snapshot') return false;
@@ -148,21 +157,23 @@ export class Progress {
     return true;
   }
 
-  /** Begins to send a snapshot. */
+  /** Starts a snapshot transfer. */
   toSnapshot(snapshot: Snapshot): void {
-    invariant(snapshot.index > this.match, 'a snapshot has something new', { match: this.match });
+    invariant(snapshot.index > this.match, 'a snapshot must be ahead of the match index', {
+      match: this.match,
+    });
     this.toProbe();
     this.state = 'snapshot';
     this.sending = { snapshot, checksum: crc32c(snapshot.data), nextByte: undefined };
   }
 
-  /** Notes that a chunk was sent. */
+  /** Records that a snapshot chunk was sent. */
   sentChunk(nowMs: number): void {
     this.waitingSinceMs ??= nowMs;
     this.probing = true;
   }
 
-  /** Takes in how much of a snapshot has arrived; a late answer about another one changes nothing. */
+  /** Records how many snapshot bytes the follower has received. Ignores responses for other snapshots. */
   receivedBytes(nowMs: number, { snapshotIndex, checksum, receivedBytes }: SnapshotReply): void {
     const { sending } = this;
     if (sending?.snapshot.index !== snapshotIndex || sending.checksum !== checksum) return;
@@ -171,12 +182,12 @@ export class Progress {
     this.waitingSinceMs = nowMs;
   }
 
-  /** Takes in that the follower has all that a snapshot up to `index` stands for. */
+  /** Records that the follower has installed a snapshot up to `index`, or already had those entries. */
   installed(index: LogIndex): void {
     if (index > this.commitConfirmed) this.commitConfirmed = index;
     if (index > this.match) this.match = index;
     if (this.match >= (this.sending?.snapshot.index ?? 0) && this.state !== 'replicate') {
-      // A probe, unlike a chunk, may still be on the way.
+      // Keep the retransmission timer in the `probe` state, because a probe may still be in flight.
       if (this.state === 'snapshot') this.waitingSinceMs = undefined;
       this.#toReplicate();
     }
@@ -191,8 +202,9 @@ export class Progress {
   }
 
   /**
-   * Forgets what is on the way: after a broken link or a silence nobody knows what arrived. A probe keeps
-   * its place: from `match + 1`, with no match known yet, the whole log would be sent again.
+   * Enters the `probe` state and discards in-flight tracking, after a lost link or a timeout. A follower that is
+   * already being probed keeps its next index, because restarting from an unknown match index would resend the
+   * whole log.
    */
   toProbe(): void {
     if (this.state !== 'probe') this.next = asLogIndex(this.match + 1);

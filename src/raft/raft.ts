@@ -1,14 +1,13 @@
 /**
- * One replica of one Raft group: what the rest of a broker sees of the core. Pure.
+ * The public interface of the Raft core, for one replica of one Raft group.
  *
- * Inputs are messages, the passing of time, proposals, what the links to other brokers do, and what the
- * disk has finished. The only output is `ready()`, whose contract is in ready.ts. Nothing here does I/O,
- * knows a clock or draws a random number by itself, so one seed replays a run to the byte.
+ * Its inputs are messages, timer ticks, proposals, link state changes and write completions. Its only output is
+ * `ready()`, whose contract is in ready.ts. The core performs no I/O and has no clock or random source of its own,
+ * so a run can be replayed exactly from a seed.
  *
- * Sources: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (extended
- * version); Ongaro's thesis, sections 3.10 (transfer), 4 (membership), 6.2 (CheckQuorum), 6.4 (ReadIndex),
- * 9.6 (PreVote).
- * The shape is that of etcd-io/raft with asynchronous storage writes.
+ * Sources: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (extended version); Ongaro's
+ * thesis, sections 3.10 (transfer), 4 (membership), 6.2 (CheckQuorum), 6.4 (ReadIndex) and 9.6 (PreVote). The
+ * design follows etcd-io/raft with asynchronous storage writes.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -48,14 +47,14 @@ import {
   type Term,
 } from './types.js';
 
-/** What a restart found on disk. */
+/** The Raft state recovered from disk on restart. */
 export interface Recovered {
   readonly hardState: HardState;
   readonly log: RecoveredLog;
 }
 
 export class Raft {
-  /** Term that the restart found on disk; 0 for a replica that was made afresh. */
+  /** Term recovered from disk, or 0 for a new replica. */
   readonly recoveredTerm: Term;
   readonly #state: RaftState;
 
@@ -64,7 +63,7 @@ export class Raft {
     const hardState = recovered?.hardState ?? INITIAL_HARD_STATE;
     const initial = { voters: config.voters, learners: [] };
     const log = new RaftLog(source, initial, recovered?.log, hardState.commit, observer);
-    invariant(log.lastTerm <= hardState.term, 'no entry is of a later term than the replica', {
+    invariant(log.lastTerm <= hardState.term, "the last entry's term must not exceed the current term", {
       lastTerm: log.lastTerm,
       term: hardState.term,
     });
@@ -80,7 +79,7 @@ export class Raft {
     return this.#state.term;
   }
 
-  /** Who leads the current term, as far as known. */
+  /** The leader of the current term, if known. */
   get leader(): BrokerId | undefined {
     return this.#state.leader;
   }
@@ -93,29 +92,29 @@ export class Raft {
     return this.#state.log.commitIndex;
   }
 
-  /** Every entry up to here is on this replica's disk. */
+  /** Highest log index that is durable on this replica. */
   get durableIndex(): LogIndex {
     return this.#state.log.durableIndex;
   }
 
-  /** In force; see memberships.ts. */
+  /** The active membership. See memberships.ts. */
   get membership(): Membership {
     return this.#state.log.membership;
   }
 
-  /** The newest in the log, whether it is in force or not, and its entry. */
+  /** The latest membership in the log and its index, whether or not it is committed. */
   get newestMembership(): MembershipAt {
     return this.#state.log.newestMembership;
   }
 
-  /** The entry that holds the one in force; 0 for the one that the group was made with. */
+  /** Log index of the active membership, or 0 for the initial membership. */
   get membershipIndex(): LogIndex {
     return this.#state.log.membershipIndex;
   }
 
   /**
-   * True for a leader when a majority of the voters in force know that they are. Until then those of the
-   * membership before may be needed: a removed broker must keep its replica.
+   * Whether this replica is the leader and a majority of the voters know that the active membership is committed.
+   * Until then, an election may need the previous voters, so a removed broker must keep its replica.
    */
   get membershipIsKnown(): boolean {
     return membershipIsKnown(this.#state);
@@ -125,7 +124,7 @@ export class Raft {
     return this.membership.voters;
   }
 
-  /** What the log begins with; undefined while it is whole. */
+  /** The latest snapshot, or undefined if the log was never compacted. */
   get snapshot(): Snapshot | undefined {
     return this.#state.log.snapshot;
   }
@@ -134,60 +133,75 @@ export class Raft {
     return this.#state.log.termAt(index);
   }
 
-  /** True for a leader that has committed in its term, and so knows all that is committed. */
+  /**
+   * Whether this replica is the leader and has committed an entry in its term, so that its commit index is up to
+   * date.
+   */
   get leadsWithCommit(): boolean {
     const { leadership, log } = this.#state;
     return leadership !== undefined && log.commitIndex >= leadership.termStart;
   }
 
-  /** When this leader was elected, and the index of the entry that opened its term, 0 for none; undefined for others. */
+  /**
+   * The time of this leader's election and the index of its no-op entry (0 if it has none). Undefined if this
+   * replica is not the leader.
+   */
   get electedAs(): { readonly sinceMs: number; readonly termStart: LogIndex } | undefined {
     return this.#state.leadership;
   }
 
-  /** The last time that this replica gave a leadership up by itself; undefined for never. */
+  /** The most recent resignation of this replica, or undefined if it has never resigned. */
   get resignation(): Resignation | undefined {
     return this.#state.resignation;
   }
 
-  /** Milliseconds for which a replica that lost the leadership is still preferred last; 0 for none. */
+  /**
+   * Returns the remaining time for which a deposed leader ranks last in the preference order, or 0 if `replica` has
+   * no cool-down.
+   */
   coolDownMs(nowMs: number, replica: BrokerId): number {
     const { deposed } = this.#state;
     return deposed?.id === replica ? Math.max(0, deposed.untilMs - nowMs) : 0;
   }
 
-  /** To whom this replica would hand over now; undefined for nobody, and where it does not lead. */
+  /**
+   * Returns the best target for a leadership transfer. Returns undefined if there is none or this replica is not
+   * the leader.
+   */
   successor(nowMs: number): BrokerId | undefined {
     return bestFollower(this.#state, nowMs);
   }
 
-  /** Target of the transfer under way; undefined for none. */
+  /** Target of the leadership transfer in progress, if any. */
   get transferTarget(): BrokerId | undefined {
     return this.#state.leadership?.transfer?.target;
   }
 
-  /** True while a transfer keeps this leader from taking writes. */
+  /** Whether a leadership transfer is blocking writes. */
   get isHandingOver(): boolean {
     return this.#state.leadership?.transfer?.blocked === true;
   }
 
-  /** Each follower's progress, for a leader; empty otherwise. For reports, not to be changed. */
+  /** Read-only replication progress of each follower. Empty if this replica is not the leader. */
   get progress(): ReadonlyMap<BrokerId, Readonly<Progress>> {
     return this.#state.leadership?.progress ?? new Map<BrokerId, Progress>();
   }
 
-  /** True when a learner lacks so little that it can be made a voter without holding up commits. */
+  /**
+   * Returns whether a learner is alive and close enough to the end of the log to be promoted without delaying
+   * commits.
+   */
   isCaughtUp(learner: BrokerId): boolean {
     const progress = this.#state.leadership?.progress.get(learner);
     return progress !== undefined && this.isAlive(learner) && isCaughtUp(this.#state, progress);
   }
 
-  /** True when the link to the broker is up. */
+  /** Returns whether the link to `peer` is up. */
   isAlive(peer: BrokerId): boolean {
     return this.#state.alive.has(peer);
   }
 
-  /** When `tick` is due next, on the caller's clock; Infinity while nothing is. */
+  /** Time at which `tick` must next be called, on the caller's clock. Infinity if no timer is set. */
   get deadlineMs(): number {
     const { leadership } = this.#state;
     return leadership === undefined
@@ -195,47 +209,52 @@ export class Raft {
       : leaderDeadlineMs(this.#state, leadership);
   }
 
-  /** Takes a message in. */
+  /** Processes a message from another replica. */
   step(nowMs: number, message: Message): void {
     step(this.#state, nowMs, message);
   }
 
-  /** Does what is due. Call at `deadlineMs` or later; early calls do nothing. */
+  /** Runs expired timers. Call at or after `deadlineMs`. Earlier calls have no effect. */
   tick(nowMs: number): void {
     tick(this.#state, nowMs);
   }
 
-  /** Appends an entry, if this replica leads. */
+  /** Appends an entry if this replica is the leader. */
   propose(kind: EntryKind, payload: Uint8Array): ProposeResult {
     return propose(this.#state, kind, payload);
   }
 
-  /** Appends the membership that is to follow, if this replica leads; see changes.ts for the rules. */
+  /** Proposes a membership change if this replica is the leader. changes.ts describes the rules. */
   proposeMembership(next: Membership): ChangeResult {
     return proposeMembership(this.#state, next);
   }
 
   /**
-   * Forgets the log up to `index`, which is committed, applied and on disk: `data` is a snapshot of the state
-   * machine, taken at `index` or later, that makes up for it. The next Ready has it to write.
+   * Replaces the entries up to `index` with a snapshot, which the next `Ready` persists. The entries must be
+   * committed, applied and durable. `data` is the state machine's state at `index` or later.
    */
   compact(index: LogIndex, data: Uint8Array): void {
     const { snapshotBytesMax } = this.#state.config.tuning;
-    invariant(data.length <= snapshotBytesMax, 'a snapshot has its bound', { bytes: data.length });
+    invariant(data.length <= snapshotBytesMax, 'a snapshot must not exceed snapshotBytesMax', {
+      bytes: data.length,
+    });
     this.#state.log.compact(index, data);
   }
 
-  /** Asks for a linearizable read; a later Ready tells what became of it. */
+  /** Requests a linearizable read. A later `Ready` confirms or rejects it. */
   requestRead(): ReadResult {
     return requestRead(this.#state);
   }
 
-  /** Begins to take part, with the brokers whose links are up. Call once, before all else. */
+  /** Starts the replica. `alive` lists the peers whose links are up. Call once, before any other method. */
   start(nowMs: number, alive: Iterable<BrokerId> = []): void {
     begin(this.#state, nowMs, alive);
   }
 
-  /** Starts an election now; does nothing where one runs, a leader is known, or no quorum is alive. */
+  /**
+   * Starts an election immediately. Has no effect if an election is in progress, a leader is known, or no quorum is
+   * reachable.
+   */
   campaign(nowMs: number): void {
     const state = this.#state;
     if (state.role !== 'follower' || state.leader !== undefined) return;
@@ -243,7 +262,7 @@ export class Raft {
     startPreVote(state, nowMs);
   }
 
-  /** Hands the leadership over to `target`, or to the follower with the longest log. */
+  /** Starts a leadership transfer to `target`, or to the best follower if `target` is undefined. */
   transferLeadership(
     nowMs: number,
     target: BrokerId | undefined,
@@ -253,55 +272,60 @@ export class Raft {
     return startTransfer(this.#state, nowMs, target, maxBlockMs, cause);
   }
 
-  /** Learns that the target of a transfer will not lead, now or until its next life; see transfer.ts. */
+  /** Handles a transfer target's rejection of TimeoutNow. See transfer.ts. */
   transferRefused(target: BrokerId, term: Term, isLeaving: boolean): void {
     transferRefused(this.#state, target, term, isLeaving);
   }
 
-  /** Learns that the link to a broker is up: what was sent before may be lost. */
+  /** Reports that the link to `peer` is up. Messages sent earlier may have been lost. */
   peerUp(nowMs: number, peer: BrokerId): void {
     linkUp(this.#state, nowMs, peer);
   }
 
-  /** Learns that the connection to a broker is another one: what was sent before may be lost. */
+  /** Reports that the connection to `peer` was re-established. Messages sent earlier may have been lost. */
   peerRenewed(nowMs: number, peer: BrokerId): void {
     linkRenewed(this.#state, nowMs, peer);
   }
 
-  /** Learns that a broker is suspected dead or cut off. */
+  /** Reports that `peer` is suspected to have failed or to be unreachable. */
   peerDown(nowMs: number, peer: BrokerId): void {
     linkDown(this.#state, nowMs, peer);
   }
 
-  /** Learns that nobody will answer a request for a vote that this replica has sent. */
+  /** Reports that a vote request from this replica failed and will get no response. */
   voteUnanswered(nowMs: number, request: VoteRequest): void {
     onVoteUnanswered(this.#state, nowMs, request);
   }
 
-  /** Learns that a broker may be another disk than before: nothing that it had is counted on (B12). */
+  /** Reports that `peer` may have a new data directory, which invalidates its replication progress (B12). */
   peerReplaced(peer: BrokerId): void {
     startOver(this.#state, peer);
   }
 
-  /** Learns from a broker that it leads `term`: a founder that has nothing to replicate sends no append. */
+  /**
+   * Reports a leader announcement for `term`. Followers need it because an initial leader with an empty log sends
+   * no appends.
+   */
   leaderAnnounced(nowMs: number, leader: BrokerId, term: Term): void {
     followFounder(this.#state, nowMs, leader, term);
   }
 
-  /** Learns that a leader stepped down by itself in `term`, while its broker lives on (B26). */
+  /** Reports that the leader of `term` resigned while its broker is still running (B26). */
   leaderResigned(nowMs: number, leader: BrokerId, term: Term): void {
     if (leader !== this.#state.config.id) endLeadership(this.#state, nowMs, leader, term);
   }
 
-  /** Stops leading or campaigning, for example because the disk does not answer. */
+  /** Stops leading or campaigning, for example because the disk has stalled. */
   stepDown(nowMs: number, cause: ResignationCause): void {
     if (this.#state.role !== 'follower') resign(this.#state, nowMs, cause);
   }
 
-  /** Learns that write `sequence` of an earlier Ready, and all before it, are on disk. */
+  /** Reports that the writes of all `Ready` batches up to `sequence` are durable. */
   persisted(nowMs: number, sequence: number): void {
     const state = this.#state;
-    invariant(sequence <= state.writeSequence, 'only what was handed out can be on disk', { sequence });
+    invariant(sequence <= state.writeSequence, 'only a submitted write may be reported as durable', {
+      sequence,
+    });
     if (sequence <= state.persistedSequence) return;
     state.persistedSequence = sequence;
     state.log.persisted(sequence);
@@ -309,7 +333,7 @@ export class Raft {
     advanceCommit(state, nowMs);
   }
 
-  /** Takes what is to be done now; see ready.ts. */
+  /** Returns and clears the pending writes, messages and read results. See ready.ts. */
   ready(nowMs: number): Ready {
     advanceReads(this.#state);
     fillAppends(this.#state, nowMs);

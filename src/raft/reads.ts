@@ -1,32 +1,33 @@
 /**
- * Linearizable reads by ReadIndex (Ongaro's thesis section 6.4). Pure.
+ * Linearizable reads with ReadIndex (Ongaro's thesis, section 6.4).
  *
- * A leader may answer a read from its own state once it knows that it still led after the read was asked.
- * It asks its voters with a numbered round that rides on appends: whoever answers one with round `r` in
- * the leader's own term had not moved on to a later term when round `r` began, and a quorum of such voters
- * leaves none for a later leader to have committed with. Safe, because:
- * - The commit index of a new leader may be behind what was acknowledged in earlier terms. So no round
- *   begins before an entry of the leader's own term is committed (B28).
- * - A round number counts up within one leadership, and every message has the term beside it; a term is
- *   led once, and never again after a restart. So no (term, round) is used twice, and no late answer
- *   confirms a read that was asked after it (B29). Who refuses an append of an earlier term answers no round.
- * - A read joins only a round that begins after it was asked; one round confirms all that wait then.
- * - Followers answer as they answer every append: after their disk, in order. Answers to a round would
- *   need no disk, as they promise nothing that must outlive a crash; but the same path keeps the order
- *   of answers, and each one says what is true of the log as well.
+ * A leader can serve a read locally after it confirms that it was still the leader when the read arrived. To
+ * confirm this, it piggybacks a round number on its appends. A voter that acknowledges round `r` in the leader's
+ * term had not moved to a later term when the round started. If a quorum acknowledges the round, no later leader
+ * can have committed anything by then. The following rules make this safe:
+ * - A new leader's commit index can lag behind writes acknowledged in earlier terms, so no round starts until the
+ *   leader has committed an entry in its own term (B28).
+ * - Round numbers increase within a term, every message carries its term, and a leader never resumes a term after a
+ *   restart. A (term, round) pair is therefore unique, and a delayed response cannot confirm a later read (B29). A
+ *   follower that rejects an append from an earlier term acknowledges no round.
+ * - A read joins only a round that starts after the read arrived. One round confirms all reads that are waiting
+ *   when it starts.
+ * - Followers acknowledge rounds in normal append responses, which are sent in order after pending writes are
+ *   durable. A round does not need durability, but sharing the path keeps responses ordered and their log positions
+ *   accurate.
  */
 
 import { highestOfQuorum } from './quorum.js';
 import { hearsQuorum, type Leadership, type RaftState, type ReadId, votersOf } from './state.js';
 
-/** Why a read was refused; nothing waits for it. */
+/** Reason for rejecting a read. The read was not queued. */
 export type ReadRefusal = 'notLeader' | 'notEnoughReplicas' | 'tooManyReads';
 
 export type ReadResult =
   | { readonly ok: true; readonly id: ReadId }
   | { readonly ok: false; readonly reason: ReadRefusal };
 
-/** Asks for a read; a later Ready names it among `confirmedReads` or `refusedReads`. */
+/** Queues a linearizable read. A later `Ready` lists it in `confirmedReads` or `rejectedReads`. */
 export function requestRead(state: RaftState): ReadResult {
   const { leadership } = state;
   if (leadership === undefined) return { ok: false, reason: 'notLeader' };
@@ -39,7 +40,7 @@ export function requestRead(state: RaftState): ReadResult {
   return { ok: true, id: state.readSequence };
 }
 
-/** Begins a round for the reads that were asked since the last one, and confirms what a quorum answered. */
+/** Starts a ReadIndex round for newly queued reads, and confirms the rounds that a quorum has acknowledged. */
 export function advanceReads(state: RaftState): void {
   const { leadership, log } = state;
   if (leadership === undefined) return;
@@ -64,7 +65,7 @@ export function advanceReads(state: RaftState): void {
   reads.rounds.splice(0, done);
 }
 
-/** The round that live followers must be asked for: the last that is not confirmed yet; 0 for none. */
+/** Returns the latest unconfirmed ReadIndex round, which must be sent to live followers, or 0 if there is none. */
 export function openRound({ reads }: Leadership): number {
   return reads.rounds.at(-1)?.round ?? 0;
 }

@@ -1,18 +1,18 @@
 /**
- * What the core wants done. Pure.
+ * `Ready`, the batch of work that the Raft core returns to its caller.
  *
- * The contract of whoever drives the core, in this order:
- * 1. Make `entries` readable through the `EntrySource`, and write `hardState`, `snapshot` and `entries`, in
- *    this order, behind everything written before. A snapshot takes the place of the entries up to its
- *    index, where the log has that entry with its term; else of the whole log. An entry at an index that
- *    exists replaces it and all behind it.
- * 2. Send `messages` at once; they promise nothing that the write must hold.
- * 3. Send `messagesAfterPersist` once write `sequence` and all before it are on disk, then call
- *    `persisted(sequence)`. When all those are on disk already, send them at once.
+ * The caller must process each `Ready` in this order:
+ * 1. Make `entries` readable through the `EntrySource`. Write `hardState`, `snapshot` and `entries`, in that order,
+ *    after all earlier writes. If the log contains the snapshot's index and term, the snapshot replaces the entries
+ *    up to that index. Otherwise, it replaces the whole log. An entry at an existing index replaces that entry and
+ *    all later ones.
+ * 2. Send `messages` immediately. They do not depend on the write.
+ * 3. After all writes up to `sequence` are durable, send `messagesAfterPersist` and call `persisted(sequence)`. If
+ *    those writes are already durable, send the messages immediately.
  * 4. Apply the committed entries up to `commitIndex`.
- * 5. Answer `confirmedReads` from the state so applied, and refuse `refusedReads`.
+ * 5. Serve `confirmedReads` from the applied state, and fail `rejectedReads`.
  *
- * Further Readys may be taken before the write of an earlier one is done; writes finish in order.
+ * The caller can take another `Ready` before an earlier write completes. Writes must complete in order.
  */
 
 import type { Snapshot } from './log.js';
@@ -21,30 +21,31 @@ import type { ConfirmedRead, RaftState, ReadId } from './state.js';
 import { asLogIndex, type Entry, type HardState, type LogIndex } from './types.js';
 
 export interface Ready {
-  /** Number of the last write handed out, this one included; 0 before the first. */
+  /** Sequence number of the latest write, including any in this `Ready`. 0 before the first write. */
   readonly sequence: number;
   /**
-   * Undefined when nothing must be written. Its commit index covers only entries of earlier writes, so
-   * that no torn write leaves it ahead of the log.
+   * The hard state to persist, or undefined if there is nothing to write. Its commit index covers only entries from
+   * earlier writes, so a torn write cannot leave it ahead of the log.
    */
   readonly hardState: HardState | undefined;
-  /** A new one: the log was compacted, or replaced by a leader's. */
+  /** A new snapshot to persist, created by local compaction or received from the leader. */
   readonly snapshot: Snapshot | undefined;
   readonly entries: readonly Entry[];
   readonly messages: readonly Message[];
   readonly messagesAfterPersist: readonly Message[];
-  /** Inclusive. */
+  /** The commit index (inclusive). */
   readonly commitIndex: LogIndex;
-  /** Reads that a quorum confirmed, none at an index beyond `commitIndex`. */
+  /** Reads that a quorum has confirmed. Their read indexes are at most `commitIndex`. */
   readonly confirmedReads: readonly ConfirmedRead[];
-  /** Reads that were waiting when this replica stopped leading. */
+  /** Reads that were pending when this replica lost leadership. */
   readonly refusedReads: readonly ReadId[];
 }
 
 /**
- * True when the disk does not say yet that the membership in force is committed, and can: without
- * this record a restarted replica would wait for the votes of removed voters. The same for all commits where they are
- * to be persisted: the entries that a write carries itself are not covered by the commit index that it holds.
+ * Returns whether the commit index needs a write of its own. The commit of the active membership must be persisted,
+ * or a restarted replica could wait for votes from removed voters. With `persistCommit`, every commit must be
+ * persisted. A separate write may be needed because a write's commit index never covers the entries in that same
+ * write.
  */
 function owesCommit({ config, log, commitWritten }: RaftState): boolean {
   const { membershipIndex, commitIndex, handedOutIndex } = log;
@@ -53,7 +54,7 @@ function owesCommit({ config, log, commitWritten }: RaftState): boolean {
   return membershipIndex > commitWritten && membershipIndex <= known;
 }
 
-/** Notes that the write at hand says that the log is committed up to `commit`. */
+/** Records that the current write persists the commit index `commit`. */
 function wroteCommit(state: RaftState, commit: LogIndex): void {
   const { membershipIndex } = state.log;
   if (state.commitWritten < membershipIndex && membershipIndex <= commit) {
@@ -62,7 +63,7 @@ function wroteCommit(state: RaftState, commit: LogIndex): void {
   if (commit > state.commitWritten) state.commitWritten = commit;
 }
 
-/** Takes everything that is to be done out of the state. */
+/** Builds a `Ready` from the pending work in `state` and clears that work. */
 export function takeReady(state: RaftState): Ready {
   const { log } = state;
   const writes = state.hardStateDirty || log.hasUnwritten || owesCommit(state);

@@ -1,9 +1,9 @@
-/** How a leader ends its leadership by itself. Pure. */
+/** Resignation, in which a leader steps down without having seen a later term. */
 
 import { becomeFollower, type RaftState } from './state.js';
 import type { ResignationCause } from './types.js';
 
-/** Stops leading or campaigning; of a leadership it remembers why it ended. */
+/** Stops leading or campaigning. If the replica was the leader, records the cause of the resignation. */
 export function resign(state: RaftState, nowMs: number, cause: ResignationCause): void {
   if (state.leadership !== undefined) state.resignation = { term: state.term, cause, atMs: nowMs };
   becomeFollower(state, nowMs, state.term, undefined);

@@ -1,4 +1,4 @@
-/** The part of a snapshot that a follower has received so far. Pure. */
+/** Reassembles a snapshot from the chunks that a follower receives. */
 
 import { crc32c } from '../base/crc32c.js';
 import { invariant } from '../base/invariant.js';
@@ -15,27 +15,33 @@ export class SnapshotReceipt {
     this.#data = new Uint8Array(first.totalBytes);
   }
 
-  /** Bytes that are here, from the first on. */
+  /** Number of contiguous bytes received so far. */
   get receivedBytes(): number {
     return this.#receivedBytes;
   }
 
-  /** True when `chunk` belongs to the same bytes, whichever leader sends it. */
+  /** Returns whether `chunk` belongs to this snapshot, regardless of which leader sent it. */
   isOf(chunk: InstallSnapshot): boolean {
     const { snapshotIndex, snapshotTerm, checksum, totalBytes } = this.#of;
     const sameEntry = chunk.snapshotIndex === snapshotIndex && chunk.snapshotTerm === snapshotTerm;
     return sameEntry && chunk.checksum === checksum && chunk.totalBytes === totalBytes;
   }
 
-  /** Takes a chunk in; one that leaves a gap, or came before, changes nothing. */
+  /** Appends a chunk. Ignores duplicate and out-of-order chunks. */
   take({ offset, chunk }: InstallSnapshot): void {
     if (offset !== this.#receivedBytes) return;
-    invariant(offset + chunk.length <= this.#data.length, 'a chunk lies inside its snapshot', { offset });
+    invariant(
+      offset + chunk.length <= this.#data.length,
+      'a chunk must not extend past the end of its snapshot',
+      { offset },
+    );
     this.#data.set(chunk, offset);
     this.#receivedBytes += chunk.length;
   }
 
-  /** All of it once it is complete and its checksum is right, 'damaged' when that is wrong. */
+  /**
+   * The complete snapshot data, 'incomplete' if chunks are missing, or 'damaged' if the checksum does not match.
+   */
   get data(): Uint8Array | 'incomplete' | 'damaged' {
     if (this.#receivedBytes < this.#data.length) return 'incomplete';
     return crc32c(this.#data) === this.#of.checksum ? this.#data : 'damaged';

@@ -1,9 +1,9 @@
 /**
- * Snapshots for followers that need entries which the leader has no more (Raft section 7). Pure.
+ * Snapshot transfer to followers that need entries that the leader has compacted (Raft section 7).
  *
- * One chunk is on the way at a time. The first is empty and asks how much of this snapshot the follower
- * has: after a break, or from another leader with the same bytes, the rest goes on from there. The records
- * are no part of it: they are the log behind the snapshot, and follow as appends.
+ * One chunk is in flight at a time. The first chunk is empty and asks how many bytes the follower already has, so
+ * that a transfer can resume after a disconnect or under a new leader with the same snapshot. A snapshot contains
+ * no records: they are in the entries after it, which are sent as normal appends.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -16,14 +16,17 @@ import type { BrokerId } from './types.js';
 
 const EMPTY = new Uint8Array(0);
 
-/** Sends the next chunk of the snapshot that `progress` is at, or begins with the one of the log. */
+/**
+ * Sends the next chunk of a follower's snapshot transfer. Starts a transfer of the latest snapshot if none is in
+ * progress.
+ */
 export function sendChunk(state: RaftState, nowMs: number, peer: BrokerId, progress: Progress): void {
   if (progress.sending === undefined) {
-    invariant(state.log.snapshot !== undefined, 'a log without its oldest entries has a snapshot (I14)');
+    invariant(state.log.snapshot !== undefined, 'a compacted log must have a snapshot (I14)');
     progress.toSnapshot(state.log.snapshot);
   }
   const { sending } = progress;
-  invariant(sending !== undefined, 'a snapshot is being sent');
+  invariant(sending !== undefined, 'a snapshot transfer must be in progress');
   const { snapshot, checksum, nextByte } = sending;
   const endByte = (nextByte ?? 0) + state.config.tuning.snapshotChunkBytes;
   state.messages.push({
@@ -42,7 +45,7 @@ export function sendChunk(state: RaftState, nowMs: number, peer: BrokerId, progr
   progress.sentChunk(nowMs);
 }
 
-/** Takes in what a follower has of a snapshot. */
+/** Handles a follower's response to a snapshot chunk. */
 export function onSnapshotReply(state: RaftState, nowMs: number, reply: SnapshotReply): void {
   if (reply.term > state.term) {
     becomeFollower(state, nowMs, reply.term, undefined);
@@ -54,7 +57,7 @@ export function onSnapshotReply(state: RaftState, nowMs: number, reply: Snapshot
   else progress.receivedBytes(nowMs, reply);
 }
 
-/** Takes a chunk in; with the last one the snapshot takes the place of the log. */
+/** Handles a snapshot chunk. After the last chunk, replaces the log with the snapshot. */
 export function onInstallSnapshot(state: RaftState, nowMs: number, chunk: InstallSnapshot): void {
   if (chunk.term < state.term) {
     reply(state, chunk, false);
@@ -64,7 +67,7 @@ export function onInstallSnapshot(state: RaftState, nowMs: number, chunk: Instal
   becomeFollower(state, nowMs, chunk.term, chunk.from);
   const { log } = state;
   if (chunk.snapshotIndex <= log.commitIndex || log.termAt(chunk.snapshotIndex) === chunk.snapshotTerm) {
-    // The log has the entry, so it has all before it: nothing is thrown away for what is here (B19).
+    // The log already contains the snapshot's last entry and therefore all earlier ones, so keep the log (B19).
     if (log.commitTo(chunk.snapshotIndex) && state.config.persistCommit) state.hardStateDirty = true;
     state.receipt = undefined;
     reply(state, chunk, true);
@@ -74,7 +77,7 @@ export function onInstallSnapshot(state: RaftState, nowMs: number, chunk: Instal
   if (state.receipt?.isOf(chunk) !== true) state.receipt = new SnapshotReceipt(chunk);
   state.receipt.take(chunk);
   const { data } = state.receipt;
-  // An empty snapshot is complete with the question; the others only with their last chunk.
+  // Discard a snapshot with a bad checksum, so that the leader restarts the transfer.
   if (data === 'damaged') state.receipt = undefined;
   if (data === 'damaged' || data === 'incomplete') {
     reply(state, chunk, false);
@@ -87,7 +90,7 @@ export function onInstallSnapshot(state: RaftState, nowMs: number, chunk: Instal
   reply(state, chunk, true);
 }
 
-/** Leaves when all that it claims is on disk. */
+/** Queues a snapshot response, to be sent after the state that it reports is durable. */
 function reply(state: RaftState, chunk: InstallSnapshot, installed: boolean): void {
   const { snapshotIndex, snapshotTerm, checksum } = chunk;
   state.messagesAfterPersist.push({

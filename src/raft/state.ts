@@ -1,9 +1,8 @@
 /**
- * The state of one replica of one group, and the moves between roles. Pure.
+ * The Raft state of one replica, and its role transitions.
  *
- * Time is an argument everywhere (milliseconds of any monotone clock). Whether another broker is alive
- * comes in from outside: liveness is kept per pair of brokers, not per group, so an idle group has no
- * timer and sends nothing.
+ * Time is always passed in, as milliseconds on a monotonic clock. Peer liveness is also an input. It is tracked per
+ * pair of brokers and not per group, so an idle group has no timers and sends no messages.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -17,67 +16,81 @@ import { type BrokerId, type LogIndex, type Resignation, type Term } from './typ
 
 export type Role = 'follower' | 'preCandidate' | 'candidate' | 'leader';
 
-/** A running campaign. */
+/** An election or pre-vote in progress. */
 export interface Campaign {
   readonly votes: Map<BrokerId, boolean>;
   readonly leadershipTransfer: boolean;
-  /** The write that makes the candidate's own vote durable; it counts only then. Undefined in a pre-vote. */
+  /**
+   * Sequence number of the write that persists the candidate's own vote, which counts only after that write.
+   * Undefined in a pre-vote.
+   */
   ownVoteSequence: number | undefined;
 }
 
-/** A leadership transfer under way. */
+/** A leadership transfer in progress. */
 export interface Transfer {
   readonly target: BrokerId;
   /** The target must reach this index before writes are blocked. */
   readonly catchUpIndex: LogIndex;
   readonly maxBlockMs: number;
   readonly cause: TransferCause;
-  /** When the present phase is given up. */
+  /** Time at which the current phase of the transfer times out. */
   deadlineMs: number;
   blocked: boolean;
-  /** Since when writes are refused; Infinity while they go on. */
+  /** Time at which writes were blocked, or Infinity if they are still accepted. */
   blockedSinceMs: number;
   timeoutNowSent: boolean;
 }
 
-/** Number of a read, unique in the life of this replica's process. */
+/** ID of a linearizable read, unique within this replica until it restarts. */
 export type ReadId = number;
 
-/** Linearizable reads that wait for a quorum to confirm that this replica leads; see reads.ts. */
+/** Linearizable reads that are waiting for a quorum to confirm leadership. See reads.ts. */
 export interface WaitingReads {
-  /** Asked since the last round began. */
+  /** Reads queued since the last round started. */
   asked: ReadId[];
-  /** Rounds without a quorum of answers, the oldest first. */
+  /** Rounds that a quorum has not acknowledged yet, oldest first. */
   readonly rounds: { readonly round: number; readonly index: LogIndex; readonly ids: readonly ReadId[] }[];
-  /** All of these together. */
+  /** Total number of reads in `queued` and `rounds`. */
   waiting: number;
-  /** Number of the last round that began in this term; 0 before the first. */
+  /** Number of the latest round started in this term, or 0 if there is none. */
   lastRound: number;
 }
 
-/** A read that may be answered from the state at `index`, or a later one. */
+/** A read that can be served from the state at `index` or later. */
 export interface ConfirmedRead {
   readonly id: ReadId;
-  /** Commit index when its round began, inclusive: no less than what was committed when it was asked. */
+  /**
+   * The read index: the commit index when the read's round started. It covers every entry committed before the read
+   * arrived.
+   */
   readonly index: LogIndex;
 }
 
-/** What only a leader keeps. */
+/** State that exists only on the leader. */
 export interface Leadership {
-  /** When the election was won. */
+  /** Time at which the election was won. */
   readonly sinceMs: number;
-  /** Of every other member, learners included. */
+  /** Replication progress of every other member, including learners. */
   readonly progress: Map<BrokerId, Progress>;
-  /** Index of the no-op that opened the term, 0 for none; once committed the leader knows what is committed. */
+  /**
+   * Index of the term's no-op entry, or 0 if it has none. The leader's commit index is up to date after this entry
+   * commits.
+   */
   readonly termStart: LogIndex;
   readonly uncommitted: { readonly index: LogIndex; readonly bytes: number }[];
   uncommittedBytes: number;
-  /** When to step down for want of a quorum; Infinity while one is alive. */
+  /** Time at which the leader steps down for lack of a quorum, or Infinity while a quorum is reachable. */
   checkQuorumDeadlineMs: number;
-  /** When a commit index that no append has carried goes by itself; Infinity while none waits. */
+  /**
+   * Time at which to send the commit index without entries, or Infinity if no commit index is waiting to be sent.
+   */
   commitDueMs: number;
   transfer: Transfer | undefined;
-  /** Members that refused a transfer, as their brokers are about to stop; until their links are lost. */
+  /**
+   * Members that rejected a transfer because they are shutting down. A member is removed when its link drops or
+   * reconnects.
+   */
   readonly leaving: Set<BrokerId>;
   readonly reads: WaitingReads;
 }
@@ -88,70 +101,76 @@ export interface RaftState {
   role: Role;
   term: Term;
   votedFor: BrokerId | undefined;
-  /** The disk held no term when this replica started. */
+  /** Whether this replica started without a persisted term. */
   readonly isFirstTerm: boolean;
-  /** Who leads `term`, as far as known. */
+  /** The leader of `term`, if known. */
   leader: BrokerId | undefined;
-  /** Highest term whose leader is known to lead no more; its late appends do not bring it back. */
+  /**
+   * Highest term whose leader is known to have stepped down. Delayed appends from that term do not restore trust in
+   * the leader.
+   */
   endedTerm: Term;
-  /** Brokers whose link is up, members of the group or not, this replica left out. */
+  /** Other brokers whose links are up, including brokers that are not members of the group. */
   readonly alive: Set<BrokerId>;
-  /** When to campaign, or to give a campaign up; Infinity for never. */
+  /** Time at which to start a campaign or abandon the current one. Infinity if no election timer is set. */
   electionDeadlineMs: number;
-  /** The candidate that got this replica's last vote or pre-vote, and may win; undefined where none is awaited. */
+  /** The candidate that received this replica's last vote or pre-vote and may still win, if any. */
   awaited: BrokerId | undefined;
-  /** Campaigns in a row that failed; spaces the next one. */
+  /** Number of consecutive failed campaigns, which determines the backoff. */
   failedCampaigns: number;
   campaign: Campaign | undefined;
   leadership: Leadership | undefined;
-  /** The last time that this replica gave a leadership up by itself. */
+  /** The most recent resignation of this replica. */
   resignation: Resignation | undefined;
-  /** A snapshot that a leader is sending; kept over a break of the link, so that it goes on there. */
+  /** A partially received snapshot. It is retained across disconnects so that the transfer can resume. */
   receipt: SnapshotReceipt | undefined;
-  /** Replica that lost the leadership a short while ago, to be preferred last. */
+  /** The replica that recently lost leadership. It ranks last in the preference order until `untilMs`. */
   deposed: { readonly id: BrokerId; readonly untilMs: number } | undefined;
-  /** True once a term, vote or commit index changed that the last Ready did not carry. */
+  /** Whether the hard state has changed since the last `Ready`. */
   hardStateDirty: boolean;
-  /** Commit index that the writes so far hold, a snapshot's included. */
+  /** Highest commit index submitted to storage, in a hard state or a snapshot. */
   commitWritten: LogIndex;
-  /** The write that was the first to say that the membership in force is committed. */
+  /** Sequence number of the first write that recorded the active membership as committed. */
   membershipSequence: number;
   writeSequence: number;
   persistedSequence: number;
   messages: Message[];
   messagesAfterPersist: Message[];
-  /** Reads asked so far. */
+  /** ID of the most recently requested read. */
   readSequence: number;
   confirmedReads: ConfirmedRead[];
   refusedReads: ReadId[];
 }
 
-/** True for a replica of which the disk holds nothing: it has neither voted nor led. */
+/** Returns whether the replica has never written to disk, and so has never voted or led. */
 export function isUnwritten({ isFirstTerm, writeSequence }: RaftState): boolean {
   return isFirstTerm && writeSequence === 0;
 }
 
-/** The voters of the membership in force, in order of preference. */
+/** Returns the voters of the active membership in order of preference. */
 export function votersOf(state: RaftState): readonly BrokerId[] {
   return state.log.membership.voters;
 }
 
-/** False for a learner, and for one that is no member, or not any more: it never campaigns. */
+/** Returns whether this replica is a voter that is allowed to vote. Learners and non-members never campaign. */
 export function isVoter(state: RaftState): boolean {
   return remembers(state) && votersOf(state).includes(state.config.id);
 }
 
-/** False also for a voter whose broker is about to stop. */
+/** Returns whether this replica is a voter whose broker is not shutting down. */
 export function mayCampaign(state: RaftState): boolean {
   return isVoter(state) && state.config.mayLead?.() !== false;
 }
 
-/** False for a replica that may have forgotten what it acknowledged. */
+/**
+ * Returns whether the log has reached `votesFrom`. Before that, the replica may be missing entries that it once
+ * acknowledged.
+ */
 export function remembers({ config, log }: RaftState): boolean {
   return log.lastIndex >= (config.votesFrom ?? 0);
 }
 
-/** True when the voters that this replica hears from, itself included if it is one, are a quorum. */
+/** Returns whether a quorum of voters is reachable, counting this replica if it is a voter. */
 export function hearsQuorum(state: RaftState): boolean {
   return hearsQuorumOf(state, votersOf(state));
 }
@@ -162,14 +181,14 @@ export function hearsQuorumOf(state: RaftState, voters: readonly BrokerId[]): bo
   return heard.length >= quorumSize(voters.length);
 }
 
-/** Becomes a follower of `leader`, or of nobody known, in `term`. */
+/** Becomes a follower in `term`. `leader` is undefined if the leader is unknown. */
 export function becomeFollower(
   state: RaftState,
   nowMs: number,
   term: Term,
   leader: BrokerId | undefined,
 ): void {
-  invariant(term >= state.term, 'terms never fall (I13)', { term, current: state.term });
+  invariant(term >= state.term, 'the term must not decrease (I13)', { term, current: state.term });
   if (term > state.term) {
     if (state.leader !== undefined) noteDeposed(state, nowMs, state.leader);
     state.term = term;
@@ -190,18 +209,22 @@ export function becomeFollower(
   }
 }
 
-/** Nobody can confirm any more that this replica led when its waiting reads were asked. */
+/** Rejects all pending reads, because a former leader can no longer confirm them. */
 function refuseReads(state: RaftState, { reads }: Leadership): void {
   for (const { ids } of reads.rounds) state.refusedReads.push(...ids);
   state.refusedReads.push(...reads.asked);
 }
 
 function followLeader(state: RaftState, nowMs: number, leader: BrokerId): void {
-  invariant(state.leader === undefined || state.leader === leader, 'a term has one leader (I3)', {
-    term: state.term,
-    known: state.leader,
-    claims: leader,
-  });
+  invariant(
+    state.leader === undefined || state.leader === leader,
+    'a term must have at most one leader (I3)',
+    {
+      term: state.term,
+      known: state.leader,
+      claims: leader,
+    },
+  );
   watchLeader(state, nowMs, leader);
   if (state.leader === leader) return;
   if (state.deposed !== undefined && (state.deposed.id === leader || state.deposed.untilMs <= nowMs)) {
@@ -212,21 +235,24 @@ function followLeader(state: RaftState, nowMs: number, leader: BrokerId): void {
 }
 
 /**
- * A leader with a live link needs no timer: the loss of the link ends it. One that is heard without a
- * live link, or late from a term that it gave up, is believed for `unconfirmedLeaderMs` only, so that no
- * lost event leaves a group waiting for ever (B31).
+ * Sets a follower's election timer after contact with the leader. No timer is needed if the link is up, because
+ * losing the link triggers an election. If the link is down or the leader's term has ended, the timer is
+ * `unconfirmedLeaderMs`, so that a missed event cannot leave the group without a leader forever (B31).
  */
 export function watchLeader(state: RaftState, nowMs: number, leader: BrokerId): void {
   const { unconfirmedLeaderMs } = state.config.tuning;
   state.electionDeadlineMs = isTrusted(state, leader) ? Infinity : nowMs + unconfirmedLeaderMs;
 }
 
-/** True when the leader of the current term has a live link and is not known to have ended. */
+/** Returns whether the link to the leader is up and the leader is not known to have stepped down. */
 export function isTrusted(state: RaftState, leader: BrokerId): boolean {
   return state.alive.has(leader) && state.term > state.endedTerm;
 }
 
-/** Learns that `leader` leads `term` no more. Who voted for it and has not heard of its lead waits for it no more. */
+/**
+ * Records that `leader` has stepped down from `term`. A follower that was following it, or waiting for it to win,
+ * schedules a campaign.
+ */
 export function endLeadership(state: RaftState, nowMs: number, leader: BrokerId, term: Term): void {
   if (term > state.endedTerm) state.endedTerm = term;
   if (term !== state.term) return;
@@ -236,7 +262,7 @@ export function endLeadership(state: RaftState, nowMs: number, leader: BrokerId,
   } else forgetLeader(state, nowMs);
 }
 
-/** Stops believing in the leader: its link broke, or it said that it steps down. */
+/** Clears the current leader and schedules a campaign, for example because its link failed or it resigned. */
 export function forgetLeader(state: RaftState, nowMs: number): void {
   if (state.role !== 'follower' || state.leader === undefined) return;
   noteDeposed(state, nowMs, state.leader);
@@ -244,16 +270,18 @@ export function forgetLeader(state: RaftState, nowMs: number): void {
   scheduleCampaign(state, nowMs);
 }
 
-/** Notes the replica that lost the leadership, so that it is not preferred again before the cool-down. */
+/** Records that a replica lost leadership, so that it ranks last until its cool-down expires. */
 export function noteDeposed(state: RaftState, nowMs: number, id: BrokerId): void {
   state.deposed = { id, untilMs: nowMs + state.config.tuning.deposedCooldownMs };
 }
 
 /**
- * Sets the time of the next campaign: at once for the most preferred live replica, `rankDelayMs` later
- * for each next one. The first failure costs nothing more, as others may have noticed a moment later than
- * this replica; each further one doubles the pause. Never while no quorum is alive: the link that comes
- * up sets it again. Never for one that may not campaign.
+ * Schedules the next campaign. The most preferred live voter campaigns immediately, and each later voter waits
+ * another `rankDelayMs`. The first failed campaign adds only jitter, because other voters may have detected the
+ * leader's failure slightly later. Further failures back off exponentially.
+ *
+ * No campaign is scheduled if this replica may not campaign or no quorum is reachable. `linkUp` schedules it when a
+ * peer returns.
  */
 export function scheduleCampaign(state: RaftState, nowMs: number): void {
   state.awaited = undefined;
@@ -272,9 +300,9 @@ export function scheduleCampaign(state: RaftState, nowMs: number): void {
 }
 
 /**
- * Sets the time of the first campaign of a replica that joins without knowing a leader. The most preferred
- * voter of a new group campaigns at once, and the others leave it a whole election timeout while it is
- * alive; else a leader that lives is given time to speak first.
+ * Schedules the first campaign of a replica that starts without a known leader. In a new group, the preferred
+ * leader campaigns immediately, and the others wait a full election timeout if it is alive. Otherwise, the replica
+ * waits `leaderDiscoveryMs` to hear from an existing leader.
  */
 export function scheduleFirstCampaign(state: RaftState, nowMs: number): void {
   scheduleCampaign(state, nowMs);
@@ -286,7 +314,9 @@ export function scheduleFirstCampaign(state: RaftState, nowMs: number): void {
   state.electionDeadlineMs += newborn ? tuning.electionTimeoutMsMax : tuning.leaderDiscoveryMs;
 }
 
-/** Position of a voter among the live ones by preference; one deposed lately comes last. */
+/**
+ * Returns a voter's position among the live voters in order of preference. A recently deposed leader ranks last.
+ */
 function rankOf(state: RaftState, nowMs: number, of: BrokerId): number {
   const { id } = state.config;
   const deposed = state.deposed !== undefined && state.deposed.untilMs > nowMs ? state.deposed.id : undefined;

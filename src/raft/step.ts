@@ -1,4 +1,4 @@
-/** Gives a message to the part of the core that deals with it. Pure. */
+/** Dispatches Raft messages to their handlers. */
 
 import { invariant, unreachable } from '../base/invariant.js';
 import { onVoteReply, onVoteRequest, startCampaign } from './election.js';
@@ -9,13 +9,16 @@ import { onInstallSnapshot, onSnapshotReply } from './snapshot.js';
 import { isUnwritten, mayCampaign, type RaftState } from './state.js';
 
 /**
- * Takes a message in, whoever sends it: this replica's membership may be behind the sender's. Answers count
- * only from members, each kind by its own rule.
+ * Processes a message from any broker, because this replica's membership may be older than the sender's. Each
+ * response handler counts only responses from members.
  */
 export function step(state: RaftState, nowMs: number, message: Message): void {
-  invariant(message.to === state.config.id, 'a message reaches its addressee', { to: message.to });
+  invariant(message.to === state.config.id, 'a message must be addressed to this replica', {
+    to: message.to,
+  });
   if (message.from === state.config.id) return;
-  // An answer names the term, and of a founded group's first one nothing is on the disk yet.
+  // A response carries the term, so persist it first. A group with an initial leader starts in term 1 without
+  // writing it.
   if (state.term > 0 && isUnwritten(state)) state.hardStateDirty = true;
   switch (message.kind) {
     case 'voteRequest':

@@ -1,31 +1,31 @@
-/** The term of every index of a log, as runs: a log of millions of entries has a handful. Pure. */
+/** Stores the term of every log entry, run-length encoded. A log with millions of entries has only a few runs. */
 
 import { asLogIndex, type LogIndex, type Term } from './types.js';
 
-/** Entries of one term in a row, up to the next run. */
+/** A run of consecutive entries with the same term. It ends where the next run starts. */
 export interface TermRun {
   readonly term: Term;
   readonly first: LogIndex;
 }
 
-/** What a restart knows of the terms of a log. */
+/** The entry terms of a log recovered from disk. */
 export interface RecoveredTerms {
-  /** Term of the entry at an index that the log has. */
+  /** Returns the term of the entry at `index`, which must be in the log. */
   termAt(index: LogIndex): Term;
-  /** As `Terms.runs`; without, each entry is asked for. */
+  /** The term runs, in the format of `Terms.runs`. If absent, recovery calls `termAt` for every entry. */
   readonly termRuns?: readonly TermRun[];
 }
 
 export class Terms {
-  /** Ascending by index. The first run begins at the entry before the log. */
+  /** Runs in ascending index order. The first run starts at the base index of the log. */
   #runs: TermRun[];
 
-  /** @param index The entry before the first of the log, and its term; 0 and 0 for a whole log. */
+  /** @param index The base index of the log, whose entry has `term`. Both are 0 if the log was never compacted. */
   constructor(index: LogIndex, term: Term) {
     this.#runs = [{ term, first: index }];
   }
 
-  /** Takes over the terms of a log that begins with the same entry, up to `last`. */
+  /** Loads the terms up to `last` from a recovered log that has the same base index. */
   recover(log: RecoveredTerms, last: LogIndex): void {
     if (log.termRuns !== undefined) {
       this.#runs = [...log.termRuns];
@@ -37,12 +37,15 @@ export class Terms {
     }
   }
 
-  /** Ascending; the first begins at the entry before the log. */
+  /** The runs in ascending index order. The first run starts at the base index of the log. */
   get runs(): readonly TermRun[] {
     return this.#runs;
   }
 
-  /** Term of the entry at `index`, which is not beyond the end; undefined before the log. */
+  /**
+   * Returns the term of the entry at `index`, or undefined below the base index. `index` must not exceed the last
+   * index.
+   */
   at(index: LogIndex): Term | undefined {
     for (let i = this.#runs.length - 1; i >= 0; i--) {
       const run = this.#runs[i];
@@ -55,17 +58,20 @@ export class Terms {
     if (this.#runs.at(-1)?.term !== term) this.#runs.push({ term, first: index });
   }
 
-  /** Forgets the entries at `index` and behind. */
+  /** Removes the terms of the entries at `index` and above. */
   cutFrom(index: LogIndex): void {
     while ((this.#runs.at(-1)?.first ?? -1) >= index) this.#runs.pop();
   }
 
-  /** Makes `index` the entry before the first of the log. */
+  /** Makes `index` the base index and discards earlier runs. */
   beginAfter(index: LogIndex, term: Term): void {
     this.#runs = [{ term, first: index }, ...this.#runs.filter((run) => run.first > index)];
   }
 
-  /** The last index at or below `index` whose term is not above `term`; one before the log when none is. */
+  /**
+   * Returns the highest index at or below `index` whose term is at most `term`. If there is none, returns an index
+   * before the first entry.
+   */
   lastNotAbove(index: LogIndex, term: Term): LogIndex {
     let candidate: number = index;
     for (let i = this.#runs.length - 1; i >= 0; i--) {

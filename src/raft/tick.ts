@@ -1,4 +1,4 @@
-/** What a replica does because time has passed. Pure. */
+/** Handles the timers of a Raft replica. */
 
 import { failCampaign, startCampaign, startPreVote } from './election.js';
 import { retransmit } from './leader.js';
@@ -6,7 +6,7 @@ import { resign } from './resign.js';
 import { forgetLeader, mayCampaign, type RaftState } from './state.js';
 import { expireTransfer } from './transfer.js';
 
-/** Does what is due at `nowMs`; nothing when called early. */
+/** Runs the timers that have expired at `nowMs`. */
 export function tick(state: RaftState, nowMs: number): void {
   if (state.leadership !== undefined) {
     if (state.leadership.checkQuorumDeadlineMs <= nowMs) {
@@ -20,7 +20,7 @@ export function tick(state: RaftState, nowMs: number): void {
   if (state.electionDeadlineMs > nowMs) return;
   if (state.leader !== undefined) forgetLeader(state, nowMs);
   else if (state.role !== 'follower') failCampaign(state, nowMs);
-  // The first term disturbs nobody, so a new group needs not ask first.
+  // A new group skips the pre-vote, because there is no leader to disrupt before term 1.
   else if (mayCampaign(state) && state.term === 0) startCampaign(state, nowMs, false);
   else if (mayCampaign(state)) startPreVote(state, nowMs);
   else state.electionDeadlineMs = Infinity;

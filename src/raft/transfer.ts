@@ -1,19 +1,20 @@
 /**
- * Leadership transfer (Ongaro's thesis section 3.10) in two phases: the target catches up while writes
- * go on; then writes are refused, for `maxBlockMs` at most, until it has everything and is told to
- * campaign. When a phase runs out the leader goes on as before (no leaked flag: B22, B23). Pure.
+ * Leadership transfer (Ongaro's thesis, section 3.10), in two phases. First, the target catches up while the leader
+ * still accepts writes. Then the leader blocks writes for at most `maxBlockMs`, and sends TimeoutNow when the
+ * target has the whole log. If either phase times out, the leader aborts the transfer and unblocks writes (B22,
+ * B23).
  */
 
 import { type RaftState, type Transfer, votersOf } from './state.js';
 import type { TransferCause } from './messages.js';
 import type { BrokerId, Term } from './types.js';
 
-/** Why a transfer did not begin. */
+/** Reason for rejecting a leadership transfer. */
 export type TransferRefusal = 'notLeader' | 'alreadyTransferring' | 'targetNotEligible';
 
 export type TransferResult = { readonly ok: true } | { readonly ok: false; readonly reason: TransferRefusal };
 
-/** Begins a transfer; `target` undefined picks the best live follower. */
+/** Starts a leadership transfer. If `target` is undefined, chooses the best live follower. */
 export function startTransfer(
   state: RaftState,
   nowMs: number,
@@ -42,7 +43,7 @@ export function startTransfer(
   return { ok: true };
 }
 
-/** Takes the transfer as far as the target's log allows. */
+/** Advances the transfer to its next phase if the target has caught up. */
 export function advanceTransfer(state: RaftState, nowMs: number): void {
   const { leadership } = state;
   const transfer = leadership?.transfer;
@@ -58,7 +59,7 @@ export function advanceTransfer(state: RaftState, nowMs: number): void {
   }
 }
 
-/** Gives a transfer up when its phase ran out or its target was lost. */
+/** Aborts the transfer if its current phase has timed out or the target is no longer eligible. */
 export function expireTransfer(state: RaftState, nowMs: number): void {
   const { leadership } = state;
   const transfer = leadership?.transfer;
@@ -67,9 +68,9 @@ export function expireTransfer(state: RaftState, nowMs: number): void {
 }
 
 /**
- * Takes in that the target refused the order to campaign in `term`: the leader goes on at once.
+ * Aborts the transfer immediately because the target rejected TimeoutNow in `term`.
  *
- * @param isLeaving Its broker is about to stop, and is not asked again; else it may be.
+ * @param isLeaving Whether the target's broker is shutting down. If so, it is excluded from later transfers.
  */
 export function transferRefused(state: RaftState, target: BrokerId, term: Term, isLeaving: boolean): void {
   const { leadership } = state;
@@ -78,7 +79,7 @@ export function transferRefused(state: RaftState, target: BrokerId, term: Term, 
   if (leadership.transfer?.target === target) leadership.transfer = undefined;
 }
 
-/** Only a live voter that stays can take the leadership over. */
+/** Returns whether a broker can be a transfer target: another live voter that is not shutting down. */
 function isCandidate(state: RaftState, id: BrokerId): boolean {
   if (id === state.config.id || state.leadership?.leaving.has(id) === true) return false;
   return votersOf(state).includes(id) && state.alive.has(id);
@@ -97,8 +98,8 @@ function orderCampaign(state: RaftState, nowMs: number, transfer: Transfer): voi
 }
 
 /**
- * The live follower to hand over to: one that has all that is committed before one that lags, one that
- * was not deposed lately before one that was, then the longest log, then preference.
+ * Returns the best live follower for a leadership transfer. The criteria, in order, are: has all committed entries,
+ * was not recently deposed, has the highest match index, and comes first in the preference order.
  */
 export function bestFollower(state: RaftState, nowMs: number): BrokerId | undefined {
   const { deposed, log, leadership } = state;

@@ -1,22 +1,25 @@
-/** Words of the Raft core: terms, indexes, entries, hard state. Pure. */
+/** Basic Raft types: terms, log indexes, entries and hard state. */
 import { invariant } from '../base/invariant.js';
 import { INT32_MAX } from '../base/limits.js';
 
 declare const brand: unique symbol;
 
-/** Raft's era, from 1; 0 before the first election. An int32 on the wire (Kafka's leader epoch). */
+/** A Raft term, starting at 1, or 0 before the first election. Encoded as an int32, like Kafka's leader epoch. */
 export type Term = number & { readonly [brand]: 'Term' };
 
-/** Position of a Raft entry, from 1; 0 is "before the first". Never an offset: those count records. */
+/**
+ * Position of an entry in a Raft log, starting at 1. Index 0 precedes the first entry. Distinct from `Offset`,
+ * which numbers records.
+ */
 export type LogIndex = number & { readonly [brand]: 'LogIndex' };
 
-/** Name of a broker, unique in the cluster. */
+/** ID of a broker, unique within the cluster. */
 export type BrokerId = string;
 
-/** Number of a Raft group on a broker; 0 is the cluster metadata, partitions count from 1. Never reused. */
+/** ID of a Raft group. Group 0 is the metadata group, and partitions are numbered from 1. IDs are never reused. */
 export type GroupId = number & { readonly [brand]: 'GroupId' };
 
-/** Greatest term that fits the wire (int32). */
+/** Highest term that fits in the int32 wire format. */
 export const TERM_MAX = INT32_MAX;
 
 export function asTerm(value: number): Term {
@@ -30,24 +33,24 @@ export function asLogIndex(value: number): LogIndex {
 }
 
 export function asGroupId(value: number): GroupId {
-  invariant(Number.isSafeInteger(value) && value >= 0, 'group id out of range', { value });
+  invariant(Number.isSafeInteger(value) && value >= 0, 'Raft group ID out of range', { value });
   return value as GroupId;
 }
 
 /**
- * What an entry's payload is. Raft itself knows `NOOP` and `MEMBERSHIP` only; the others belong to the state
- * machines above and are opaque here.
+ * Payload types of log entries. Raft interprets only `NOOP` and `MEMBERSHIP`. The state machines interpret the
+ * others.
  */
 export const ENTRY_KIND = {
-  /** Empty; every leader begins its term with one (Raft section 8). */
+  /** An empty entry that a leader appends at the start of its term (Raft section 8). */
   NOOP: 0,
   /** One Kafka v2 record batch. */
   RECORD_BATCH: 1,
   /** Committed offsets of a consumer group. */
   COMMIT_OFFSETS: 2,
-  /** A change of the cluster metadata. */
+  /** A cluster metadata command. */
   CLUSTER_COMMAND: 3,
-  /** The replicas of the group from this entry on (membership.ts). */
+  /** A new membership of the Raft group (membership.ts). */
   MEMBERSHIP: 4,
   /** Deletes the records of a partition below an offset. */
   DELETE_RECORDS: 5,
@@ -55,38 +58,38 @@ export const ENTRY_KIND = {
 
 export type EntryKind = (typeof ENTRY_KIND)[keyof typeof ENTRY_KIND];
 
-/** One entry of a group's log. */
+/** One entry in a Raft log. */
 export interface Entry {
   readonly index: LogIndex;
   readonly term: Term;
   readonly kind: EntryKind;
-  /** Opaque to Raft. Never changed after the entry was made. */
+  /** The entry's data, opaque to Raft. Must not be modified after the entry is created. */
   readonly payload: Uint8Array;
 }
 
-/** Why a leader stops leading by itself, rather than giving way to a later term. */
+/** Reason for a leader to step down without having seen a later term. */
 export type ResignationCause = 'DISK_STALLED' | 'QUORUM_LOST' | 'REASSIGNED';
 
-/** The end of a leadership that the leader itself brought about. */
+/** The term, cause and time of a leader's resignation. */
 export interface Resignation {
   readonly term: Term;
   readonly cause: ResignationCause;
   readonly atMs: number;
 }
 
-/** What must be durable before any message that depends on it (Raft figure 2, "persistent state"). */
+/** State that must be durable before any message that depends on it is sent (Raft figure 2, "persistent state"). */
 export interface HardState {
   readonly term: Term;
-  /** Broker voted for in `term`; undefined for none. */
+  /** The broker that this replica voted for in `term`, if any. */
   readonly votedFor: BrokerId | undefined;
   /**
-   * Highest index known committed, inclusive. A hint after a restart: never ahead of the log, and never behind
-   * a membership that was in force for longer than a write takes.
+   * Highest index known to be committed, used as a hint after a restart. It never exceeds the last log index, and
+   * it covers a newly committed membership within one write.
    */
   readonly commit: LogIndex;
 }
 
-/** What a group begins with: before anything is known of it. */
+/** The hard state of a new replica. */
 export const INITIAL_HARD_STATE: HardState = {
   term: asTerm(0),
   votedFor: undefined,

@@ -1,17 +1,23 @@
 /**
- * A form that this release does not know, of what stands on a disk or comes from another broker: a later release
- * wrote it. Nothing is damaged, so nothing of it may be cut, and no invariant is broken. Pure.
+ * Describes stored or received data in a format that this release does not support because a later release wrote
+ * it. Such data is not corrupt, so it must not be truncated or treated as an invariant violation.
  */
 
-/** Completes "WHAT has FOUND; this release knows KNOWN". */
+/**
+ * An unsupported format. The fields are inserted into error messages that say that `what` has `found` and that this
+ * release supports `known`.
+ */
 export interface UnknownForm {
-  /** With its article: "a cluster command". */
+  /** The kind of data, with an article, such as "a cluster command". */
   readonly what: string;
   readonly found: string;
   readonly known: string;
 }
 
-/** For a format that begins with its version: `found` is what stands there, undefined for nothing. */
+/**
+ * Compares the format version `found`, which is undefined if missing, with the supported version `known`. Returns
+ * undefined if they match.
+ */
 export function unknownVersion(
   what: string,
   found: number | string | undefined,

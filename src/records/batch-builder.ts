@@ -1,4 +1,4 @@
-/** Makes a Kafka v2 record batch record by record, straight into the memory that is sent. Pure. */
+/** Builds a Kafka v2 record batch incrementally, directly in the buffer that will be sent. */
 
 import { invariant } from '../base/invariant.js';
 import { BATCH_HEADER_BYTES, type BatchProducer, NO_PRODUCER } from './batch-header.js';
@@ -6,15 +6,15 @@ import { recordBodySize, stampProducer, writeBatchHeader, writeRecordBody } from
 import type { LogRecord } from './log-record.js';
 import { varintSize, writeVarint } from './varint.js';
 
-/** Memory of a new batch in bytes; it grows by this factor as it is needed, up to the bound of the batch. */
+/** Initial buffer size. The buffer grows by `GROWTH_FACTOR` as needed, up to the batch size limit. */
 const INITIAL_BYTES = 4096;
 const GROWTH_FACTOR = 4;
 
-/** Where the memory of batches comes from. */
+/** Allocator for batch buffers. */
 export interface BatchMemory {
-  /** A block of exactly `sizeBytes`, of any contents. */
+  /** Returns a buffer of exactly `sizeBytes`. Its contents are unspecified. */
   take(sizeBytes: number): Uint8Array;
-  /** Takes a block back that nobody reads or writes any more. */
+  /** Returns a buffer to the allocator. The buffer must no longer be in use. */
   giveBack(block: Uint8Array): void;
 }
 
@@ -25,7 +25,7 @@ const FRESH_MEMORY: BatchMemory = {
 
 const EMPTY = new Uint8Array(0);
 
-/** A batch that grows. Payloads are copied at once: what the caller does with its memory later does not matter. */
+/** Accumulates records into a batch. Payloads are copied on append, so the caller can reuse its buffers. */
 export class BatchBuilder {
   readonly #bytesMax: number;
   readonly #recordsMax: number;
@@ -36,7 +36,7 @@ export class BatchBuilder {
   #baseTimestampMs = -1;
   #maxTimestampMs = -1;
 
-  /** The bounds hold from the second record on: the first may be larger than `bytesMax`. */
+  /** The limits do not apply to the first record, which may be larger than `bytesMax`. */
   constructor(bytesMax: number, recordsMax: number, memory = FRESH_MEMORY) {
     this.#bytesMax = bytesMax;
     this.#recordsMax = recordsMax;
@@ -44,7 +44,7 @@ export class BatchBuilder {
     this.#bytes = memory.take(Math.min(INITIAL_BYTES, bytesMax));
   }
 
-  /** Header included. */
+  /** Size of the batch, including the header. */
   get sizeBytes(): number {
     return this.#sizeBytes;
   }
@@ -53,12 +53,15 @@ export class BatchBuilder {
     return this.#recordCount;
   }
 
-  /** The encoded records, as a compressor takes them. */
+  /** The encoded records without the batch header, for use as compressor input. */
   get body(): Uint8Array {
     return this.#bytes.subarray(BATCH_HEADER_BYTES, this.#sizeBytes);
   }
 
-  /** Appends `record`, with a timestamp from -1. False, and nothing is changed, when it does not fit. */
+  /**
+   * Appends `record`, whose timestamp must be at least -1. Returns false and leaves the batch unchanged if the
+   * record does not fit.
+   */
   tryAppend(record: LogRecord): boolean {
     const { timestampMs } = record;
     if (this.#recordCount === 0) this.#baseTimestampMs = timestampMs;
@@ -70,7 +73,7 @@ export class BatchBuilder {
     this.#grow(sizeBytes);
     const start = writeVarint(this.#bytes, this.#sizeBytes, bodySize);
     const end = writeRecordBody(this.#bytes, start, record, timestampDeltaMs, this.#recordCount);
-    invariant(end === sizeBytes, 'record size was computed wrong', { end, sizeBytes });
+    invariant(end === sizeBytes, 'the encoded record size must match the computed size', { end, sizeBytes });
     this.#sizeBytes = sizeBytes;
     this.#recordCount += 1;
     this.#maxTimestampMs = Math.max(this.#maxTimestampMs, timestampMs);
@@ -78,14 +81,17 @@ export class BatchBuilder {
   }
 
   /**
-   * The batch as it is sent, at base offset 0; with `compressed` that stands for the records. May be called
-   * again for another place in the producer's sequence; without `compressed` the memory is the same then.
+   * Writes the header and returns the batch, with base offset 0. If `compressed` is given, its body replaces the
+   * records.
+   *
+   * Can be called again to assign another producer sequence number. Without `compressed`, each call returns the
+   * same buffer.
    */
   finish(
     producer: BatchProducer = NO_PRODUCER,
     compressed?: { readonly compression: number; readonly body: Uint8Array },
   ): Uint8Array {
-    invariant(this.#recordCount > 0, 'a record batch has at least one record');
+    invariant(this.#recordCount > 0, 'a record batch must have at least one record');
     const batch =
       compressed === undefined ? this.#bytes.subarray(0, this.#sizeBytes) : around(compressed.body);
     writeBatchHeader(batch, {
@@ -98,7 +104,10 @@ export class BatchBuilder {
     return batch;
   }
 
-  /** Gives the memory back, for other batches: this one is done, and nobody may have what `finish` returned. */
+  /**
+   * Returns the buffer to the allocator. The builder and any batch returned by `finish` must not be used
+   * afterwards.
+   */
   release(): void {
     this.#memory.giveBack(this.#bytes);
     this.#bytes = EMPTY;

@@ -1,4 +1,4 @@
-/** Reads the records of a Kafka v2 record batch back (layout: batch-header.ts, record-walk.ts). Pure. */
+/** Decodes the records of a Kafka v2 record batch. batch-header.ts and record-walk.ts describe the layout. */
 
 import { BellwetherError } from '../errors/bellwether-error.js';
 import {
@@ -20,12 +20,13 @@ import { readVarint } from './varint.js';
 const NO_HEADERS: readonly LogRecordHeader[] = [];
 
 /**
- * The records of `batch` from `fromOffset` (inclusive) on, at most `maxRecords`; by default all. Keys and
- * values are views into `batch`, not copies.
+ * Decodes up to `maxRecords` records of `batch`, starting at `fromOffset` (inclusive). Defaults to all records.
+ * Keys and values are views into `batch`, not copies.
  *
- * Meant for batches that `validateRecordBatch` accepted once: the checksum is not checked again. Throws
- * `BellwetherError` CORRUPT_RECORD_BATCH when the bytes break the format all the same, and
- * UNSUPPORTED_RECORD_BATCH for another format version, compression and control records.
+ * The batch must have passed `validateRecordBatch`, because the checksum is not verified again.
+ *
+ * @throws BellwetherError CORRUPT_RECORD_BATCH if the batch is malformed, or UNSUPPORTED_RECORD_BATCH if it has
+ * another format version, is compressed or contains control records.
  */
 export function decodeRecordBatch(
   batch: Uint8Array,
@@ -61,7 +62,7 @@ function readableHeader(batch: Uint8Array): BatchHeader {
   if (header.magic !== BATCH_MAGIC || header.compression !== 0 || isControl(header)) {
     throw new BellwetherError(
       'UNSUPPORTED_RECORD_BATCH',
-      'a record batch of another format version, compressed, or with control records is not decoded here',
+      'cannot decode a record batch that is compressed, contains control records or is not in format v2',
       { metadata: { magic: String(header.magic), attributes: String(header.attributes) } },
     );
   }
@@ -76,7 +77,7 @@ function isControl(header: BatchHeader): boolean {
   return (header.attributes & BATCH_ATTRIBUTE.CONTROL) !== 0;
 }
 
-/** The record on which `walk` stands. */
+/** Returns the record at the current position of `walk`. */
 function recordAt(batch: Uint8Array, walk: RecordWalk, header: BatchHeader, offset: Offset): StoredRecord {
   return {
     offset,
@@ -105,7 +106,7 @@ function nullable(batch: Uint8Array, start: number, sizeBytes: number): Uint8Arr
 }
 
 function corrupt(problem: string): BellwetherError {
-  return new BellwetherError('CORRUPT_RECORD_BATCH', `the record batch is damaged: ${problem}`, {
+  return new BellwetherError('CORRUPT_RECORD_BATCH', `the record batch is corrupt: ${problem}`, {
     metadata: { problem },
   });
 }

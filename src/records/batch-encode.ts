@@ -1,4 +1,4 @@
-/** Makes a Kafka v2 record batch of records (layout: batch-header.ts, record-walk.ts). Pure. */
+/** Encodes records as a Kafka v2 record batch. batch-header.ts and record-walk.ts describe the layout. */
 
 import { invariant } from '../base/invariant.js';
 import {
@@ -23,24 +23,24 @@ import { INT32_MAX } from '../base/limits.js';
 
 const INT16_MAX = 32_767;
 
-/** Attributes of a record: none are in use (KIP-98). */
+/** Value of a record's attributes byte, which is unused (KIP-98). */
 const NO_ATTRIBUTES = 0;
 
-/** What "no leader epoch" and "no timestamp" are written as. */
+/** Sentinel for an absent leader epoch or timestamp. */
 const NONE = -1;
 
 /**
- * One uncompressed batch of all `records` (at least one), at base offset 0 and leader epoch -1. Timestamps
- * must be integers from -1. Each payload is copied once, into memory of the exact size.
+ * Encodes one or more records as an uncompressed batch with base offset 0 and leader epoch -1. Timestamps must be
+ * integers of at least -1. Each payload is copied once, into a buffer of the exact size.
  *
- * @param producer Of an idempotent producer, whose numbers must be in their bounds (`writeProducer`).
+ * @param producer ID, epoch and sequence number of an idempotent producer. See `writeProducer` for their ranges.
  */
 export function encodeRecordBatch(
   records: readonly LogRecord[],
   producer: BatchProducer = NO_PRODUCER,
 ): Uint8Array {
   const first = records[0];
-  invariant(first !== undefined, 'a record batch has at least one record');
+  invariant(first !== undefined, 'a record batch must have at least one record');
   const bodySizes = new Array<number>(records.length);
   let sizeBytes = BATCH_HEADER_BYTES;
   let maxTimestampMs = NONE;
@@ -50,17 +50,22 @@ export function encodeRecordBatch(
     const bodySize = recordBodySize(record, record.timestampMs - first.timestampMs, delta);
     bodySizes[delta] = bodySize;
     sizeBytes += varintSize(bodySize) + bodySize;
-    invariant(sizeBytes <= INT32_MAX, 'record batch exceeds its length field', { sizeBytes });
+    invariant(sizeBytes <= INT32_MAX, 'a record batch size must fit in its int32 length field', {
+      sizeBytes,
+    });
   }
 
   const batch = new Uint8Array(sizeBytes);
   let position = BATCH_HEADER_BYTES;
   for (const [delta, record] of records.entries()) {
-    // One size was stored for each record.
+    // `?? 0` only satisfies the type checker. The first pass stored a size for every record.
     position = writeVarint(batch, position, bodySizes[delta] ?? 0);
     position = writeRecordBody(batch, position, record, record.timestampMs - first.timestampMs, delta);
   }
-  invariant(position === sizeBytes, 'record batch size was computed wrong', { position, sizeBytes });
+  invariant(position === sizeBytes, 'the encoded batch size must match the computed size', {
+    position,
+    sizeBytes,
+  });
   const { timestampMs: baseTimestampMs } = first;
   writeBatchHeader(batch, { recordCount: records.length, baseTimestampMs, maxTimestampMs });
   stampProducer(batch, producer);
@@ -68,21 +73,25 @@ export function encodeRecordBatch(
 }
 
 /**
- * Makes a batch one of `producer`, in place, and computes its checksum: for a batch that is sent again in a
- * later epoch. Its numbers must be in their bounds (`writeProducer`).
+ * Sets the producer fields of a batch in place and recomputes the checksum, for example to retry it in a later
+ * epoch. See `writeProducer` for the valid ranges.
  */
 export function stampProducer(batch: Uint8Array, producer: BatchProducer): void {
   const { id, epoch, baseSequence } = producer;
   const isNone = id === -1 && epoch === -1 && baseSequence === -1;
   const isWhole =
     id >= 0 && epoch >= 0 && epoch <= INT16_MAX && baseSequence >= 0 && baseSequence <= INT32_MAX;
-  invariant(isNone || isWhole, 'producer out of range', { id, epoch, baseSequence });
+  invariant(isNone || isWhole, 'producer ID, epoch or sequence number out of range', {
+    id,
+    epoch,
+    baseSequence,
+  });
   const view = viewOf(batch);
   writeProducer(view, producer);
   view.setUint32(BATCH_FIELD.CRC, crc32c(batch, BATCH_CRC_START));
 }
 
-/** Puts right what the header says of the youngest record, in place, and computes the checksum. */
+/** Sets the maximum timestamp in the batch header in place and recomputes the checksum. */
 export function stampMaxTimestamp(batch: Uint8Array, maxTimestampMs: number): void {
   checkTimestamp(maxTimestampMs);
   const view = viewOf(batch);
@@ -90,7 +99,7 @@ export function stampMaxTimestamp(batch: Uint8Array, maxTimestampMs: number): vo
   view.setUint32(BATCH_FIELD.CRC, crc32c(batch, BATCH_CRC_START));
 }
 
-/** Gives all records the time at which the batch is appended, in place, and computes the checksum. */
+/** Marks the batch as `LogAppendTime` with timestamp `nowMs`, in place, and recomputes the checksum. */
 export function stampAppendTime(batch: Uint8Array, nowMs: number): void {
   const view = viewOf(batch);
   const attributes = view.getInt16(BATCH_FIELD.ATTRIBUTES);
@@ -104,7 +113,7 @@ function checkTimestamp(timestampMs: number): void {
   });
 }
 
-/** Size in bytes of a record after its length field. */
+/** Returns the encoded size of a record, excluding its length field. */
 export function recordBodySize(record: LogRecord, timestampDeltaMs: number, offsetDelta: number): number {
   let sizeBytes =
     1 +
@@ -124,7 +133,7 @@ function nullableSize(bytes: Uint8Array | undefined): number {
   return bytes === undefined ? varintSize(NULL_SIZE) : varintSize(bytes.length) + bytes.length;
 }
 
-/** Writes a record, its length field aside; returns the position after it. */
+/** Writes a record without its length field and returns the next write position. */
 export function writeRecordBody(
   batch: Uint8Array,
   position: number,
@@ -153,16 +162,16 @@ function writeNullable(batch: Uint8Array, position: number, bytes: Uint8Array | 
   return next + bytes.length;
 }
 
-/** What the header says of the records of a batch. */
+/** The batch header fields that summarize the records. */
 export interface BatchFacts {
   readonly recordCount: number;
   readonly baseTimestampMs: number;
   readonly maxTimestampMs: number;
-  /** Default 0, no compression; see `BATCH_ATTRIBUTE`. */
+  /** Batch attributes (see `BATCH_ATTRIBUTE`). Defaults to 0, which means uncompressed. */
   readonly attributes?: number;
 }
 
-/** Writes the header, but for the producer and the checksum: `stampProducer` does that. */
+/** Writes the batch header, except for the producer fields and the checksum, which `stampProducer` writes. */
 export function writeBatchHeader(
   batch: Uint8Array,
   { recordCount, baseTimestampMs, maxTimestampMs, attributes = 0 }: BatchFacts,

@@ -1,22 +1,22 @@
 /**
- * The header of a Kafka record batch, format version 2 ("magic 2"). Pure.
+ * The header of a Kafka record batch in format version 2 (magic 2).
  *
  * Layout, big-endian (https://kafka.apache.org/documentation/#recordbatch):
  *
  *     byte  size  field
- *        0     8  base offset               stamped by the leader, outside the checksum
- *        8     4  batch length              bytes after this field
- *       12     4  partition leader epoch    the term; stamped by the leader, outside the checksum
+ *        0     8  base offset               set by the leader; not covered by the checksum
+ *        8     4  batch length              number of bytes after this field
+ *       12     4  partition leader epoch    Raft term, set by the leader; not covered by the checksum
  *       16     1  magic                     2
- *       17     4  CRC-32C                   over everything from byte 21 to the end
+ *       17     4  CRC-32C                   covers byte 21 to the end
  *       21     2  attributes                bits 0-2 compression, 3 log append time, 4 transactional,
  *                                           5 control, 6 delete horizon, others unused
- *       23     4  last offset delta         record count - 1, or more where records were cleaned away
- *       27     8  base timestamp            of the first record, ms; -1 for none
- *       35     8  max timestamp             ms; -1 for none
- *       43     8  producer id               -1 for none
- *       51     2  producer epoch            -1 for none
- *       53     4  base sequence             -1 for none
+ *       23     4  last offset delta         record count - 1, or greater after log compaction
+ *       27     8  base timestamp            timestamp of the first record in ms; -1 if absent
+ *       35     8  max timestamp             in ms; -1 if absent
+ *       43     8  producer ID               -1 if absent
+ *       51     2  producer epoch            -1 if absent
+ *       53     4  base sequence             -1 if absent
  *       57     4  record count
  *       61        records (see record-walk.ts)
  */
@@ -24,19 +24,18 @@
 import { invariant } from '../base/invariant.js';
 import { asOffset, type Offset } from './offset.js';
 
-/** Size of the header in bytes. */
 export const BATCH_HEADER_BYTES = 61;
 
-/** Bytes before the part that the batch length counts: base offset and the length itself. */
+/** Size of the base offset and batch length fields, which the batch length excludes. */
 export const BATCH_LENGTH_OVERHEAD_BYTES = 12;
 
-/** The one format version served. */
+/** The only supported record batch format version. */
 export const BATCH_MAGIC = 2;
 
-/** First byte under the checksum. */
+/** Position of the first byte covered by the checksum. */
 export const BATCH_CRC_START = 21;
 
-/** Where each field begins, in bytes. */
+/** Byte position of each header field. */
 export const BATCH_FIELD = {
   BASE_OFFSET: 0,
   BATCH_LENGTH: 8,
@@ -53,7 +52,7 @@ export const BATCH_FIELD = {
   RECORD_COUNT: 57,
 } as const;
 
-/** Bits of the attributes. */
+/** Bit masks for the attributes field. */
 export const BATCH_ATTRIBUTE = {
   COMPRESSION_MASK: 0b111,
   LOG_APPEND_TIME: 1 << 3,
@@ -62,31 +61,31 @@ export const BATCH_ATTRIBUTE = {
   DELETE_HORIZON: 1 << 6,
 } as const;
 
-/** The header's fields, as they stand in the batch: nothing is checked. */
+/** The parsed fields of a batch header. The values are not validated. */
 export interface BatchHeader {
-  /** Offset of the first record; before the leader stamped it, whatever the producer wrote. */
+  /** Offset of the first record. Arbitrary until the leader assigns it. */
   readonly baseOffset: Offset;
-  /** Size of the whole batch in bytes, as its length field says. */
+  /** Total batch size in bytes, derived from the length field. */
   readonly sizeBytes: number;
-  /** Term of the leader that appended the batch; -1 before. */
+  /** Term of the leader that appended the batch, or -1 before it is appended. */
   readonly leaderEpoch: number;
   readonly magic: number;
-  /** Unsigned. */
+  /** CRC-32C as an unsigned integer. */
   readonly crc: number;
   readonly attributes: number;
-  /** 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd. */
+  /** Compression codec: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd. */
   readonly compression: number;
   readonly lastOffsetDelta: number;
   readonly baseTimestampMs: number;
   readonly maxTimestampMs: number;
-  /** Exact up to 2^53 either way, as are the timestamps. */
+  /** Producer ID. Like the timestamps, this int64 is exact only up to a magnitude of 2^53. */
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly baseSequence: number;
   readonly recordCount: number;
 }
 
-/** First offset behind a batch. It stays where it is when records of the batch are cleaned away. */
+/** Returns the first offset after a batch. Log compaction does not change it. */
 export function endOffsetOf({
   baseOffset,
   lastOffsetDelta,
@@ -94,7 +93,7 @@ export function endOffsetOf({
   return asOffset(baseOffset + lastOffsetDelta + 1);
 }
 
-/** Whether records were cleaned away: the offsets of the others are no longer dense. */
+/** Returns whether log compaction has removed records from the batch, leaving gaps in its offsets. */
 export function lacksRecords({
   lastOffsetDelta,
   recordCount,
@@ -102,23 +101,25 @@ export function lacksRecords({
   return recordCount !== lastOffsetDelta + 1;
 }
 
-/** Who an idempotent batch is of: a producer id, its epoch, and the sequence of the batch's first record. */
+/** The producer ID, producer epoch and first sequence number of a batch from an idempotent producer. */
 export interface BatchProducer {
   readonly id: number;
   readonly epoch: number;
   readonly baseSequence: number;
 }
 
-/** What is written in a batch of a producer that is not idempotent. */
+/** Producer fields of a batch from a non-idempotent producer. */
 export const NO_PRODUCER: BatchProducer = { id: -1, epoch: -1, baseSequence: -1 };
 
 /** Reads the header of `batch`, which must hold at least `BATCH_HEADER_BYTES`. */
 export function readBatchHeader(batch: Uint8Array): BatchHeader {
-  invariant(batch.length >= BATCH_HEADER_BYTES, 'batch shorter than its header', { sizeBytes: batch.length });
+  invariant(batch.length >= BATCH_HEADER_BYTES, 'a record batch must be at least as long as its header', {
+    sizeBytes: batch.length,
+  });
   const view = viewOf(batch);
   const attributes = view.getInt16(BATCH_FIELD.ATTRIBUTES);
   return {
-    // Not asOffset: a producer may have written anything, and validation does not depend on it.
+    // Cast instead of calling `asOffset`: a producer can send any base offset, and validation ignores it.
     baseOffset: readInt64(view, BATCH_FIELD.BASE_OFFSET) as Offset,
     sizeBytes: view.getInt32(BATCH_FIELD.BATCH_LENGTH) + BATCH_LENGTH_OVERHEAD_BYTES,
     leaderEpoch: view.getInt32(BATCH_FIELD.LEADER_EPOCH),
@@ -137,8 +138,8 @@ export function readBatchHeader(batch: Uint8Array): BatchHeader {
 }
 
 /**
- * Says which producer a batch is of, in place: its id, its epoch and the sequence of the first record, each
- * from 0, in 53, 15 and 31 bits. The checksum covers them: it must be computed after.
+ * Writes the producer ID, epoch and base sequence in place. They must be non-negative and fit in 53, 15 and 31 bits
+ * respectively. The caller must recompute the checksum afterwards.
  */
 export function writeProducer(view: DataView, { id, epoch, baseSequence }: BatchProducer): void {
   writeInt64(view, BATCH_FIELD.PRODUCER_ID, id);
@@ -146,17 +147,22 @@ export function writeProducer(view: DataView, { id, epoch, baseSequence }: Batch
   view.setInt32(BATCH_FIELD.BASE_SEQUENCE, baseSequence);
 }
 
-/** Whether all records have the time at which the batch was appended, which stands in the header: their own mean nothing. */
+/**
+ * Returns whether the batch uses `LogAppendTime`, in which case the header's maximum timestamp overrides the record
+ * timestamps.
+ */
 export function hasLogAppendTime({ attributes }: Pick<BatchHeader, 'attributes'>): boolean {
   return (attributes & BATCH_ATTRIBUTE.LOG_APPEND_TIME) !== 0;
 }
 
 /**
- * Writes the batch's place in the log into `batch`, in place. Both fields stand outside the checksum, so it
- * stays valid. `leaderEpoch` is the leader's term, from -1 to 2^31 - 1.
+ * Sets the base offset and leader epoch of `batch` in place. The checksum stays valid because it does not cover
+ * these fields. `leaderEpoch` is the leader's term, from -1 to 2^31 - 1.
  */
 export function stampBatch(batch: Uint8Array, baseOffset: Offset, leaderEpoch: number): void {
-  invariant(batch.length >= BATCH_HEADER_BYTES, 'batch shorter than its header', { sizeBytes: batch.length });
+  invariant(batch.length >= BATCH_HEADER_BYTES, 'a record batch must be at least as long as its header', {
+    sizeBytes: batch.length,
+  });
   invariant((leaderEpoch | 0) === leaderEpoch && leaderEpoch >= -1, 'leader epoch out of range', {
     leaderEpoch,
   });
@@ -165,7 +171,7 @@ export function stampBatch(batch: Uint8Array, baseOffset: Offset, leaderEpoch: n
   view.setInt32(BATCH_FIELD.LEADER_EPOCH, leaderEpoch);
 }
 
-/** A big-endian reader and writer of the same memory. */
+/** Returns a `DataView` that shares memory with `bytes`. */
 export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
@@ -177,7 +183,7 @@ export function writeInt64(view: DataView, position: number, value: number): voi
   view.setUint32(position + 4, value >>> 0);
 }
 
-/** An int64 as a number. Beyond 2^53 it is rounded, but never to a safe integer. */
+/** Reads an int64 as a number. A value beyond 2^53 is rounded, but never to a safe integer. */
 function readInt64(view: DataView, position: number): number {
   return view.getInt32(position) * 2 ** 32 + view.getUint32(position + 4);
 }

@@ -1,4 +1,4 @@
-/** Finds the record of a batch that is as young as asked for. Pure. */
+/** Looks up an offset by timestamp within a record batch. */
 
 import {
   type BatchHeader,
@@ -10,19 +10,20 @@ import {
 import { asOffset, type Offset } from './offset.js';
 import { RecordWalk } from './record-walk.js';
 
-/** A record, by its place and time. */
+/** The offset and timestamp of a record. */
 export interface TimedOffset {
   readonly offset: Offset;
-  /** Milliseconds since the Unix epoch. */
+  /** Record timestamp, in milliseconds since the Unix epoch. */
   readonly timestampMs: number;
 }
 
 /**
- * The first record of `batch` from `fromOffset` (inclusive) on with a timestamp of at least `timestampMs`;
- * undefined when there is none. `batch` was accepted by `validateRecordBatch`.
+ * Returns the first record at or after `fromOffset` whose timestamp is at least `timestampMs`, or undefined if
+ * there is none. `batch` must have passed `validateRecordBatch`.
  *
- * Of a compressed batch whose maximum is as young the first record from `fromOffset` on stands for all, so that a
- * reader who begins there misses none; `firstUnpackedAtTime` knows better.
+ * Does not decompress. If the maximum timestamp of a compressed batch matches, returns its first offset at or after
+ * `fromOffset`, so that a consumer starting there misses no records. Use `firstDecompressedAtTime` for an exact
+ * result.
  */
 export function firstRecordAtTime(
   batch: Uint8Array,
@@ -44,9 +45,11 @@ export function firstRecordAtTime(
 }
 
 /**
- * The same for a compressed batch, of which `records` are the decompressed ones.
+ * Returns the first record of a compressed batch at or after `fromOffset` whose timestamp is at least
+ * `timestampMs`. `records` is the decompressed body.
  *
- * @throws MalformedBytesError Before batches were looked into, any bytes were accepted.
+ * @throws MalformedBytesError if the records are malformed. Earlier releases stored compressed batches without
+ * validating them.
  */
 export function firstUnpackedAtTime(
   batch: Uint8Array,
@@ -57,7 +60,7 @@ export function firstUnpackedAtTime(
   return firstOf(new RecordWalk(records, 0), readBatchHeader(batch), fromOffset, timestampMs);
 }
 
-/** Whether the records of `batch` are compressed, and have times of their own. */
+/** Returns whether the batch must be decompressed to read its record timestamps. */
 export function hasHiddenTimes(batch: Uint8Array): boolean {
   const header = readBatchHeader(batch);
   return header.compression !== 0 && !hasLogAppendTime(header);

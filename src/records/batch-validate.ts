@@ -1,4 +1,4 @@
-/** Decides whether bytes from a producer are a record batch that a broker can append. Pure. */
+/** Validates record batches from producers before they are appended. */
 
 import {
   BATCH_ATTRIBUTE,
@@ -12,28 +12,30 @@ import { MalformedBytesError } from './byte-cursor.js';
 import { crc32c } from '../base/crc32c.js';
 import { NULL_SIZE, RecordWalk } from './record-walk.js';
 
-/** None, gzip, snappy, LZ4 and zstd, as Kafka numbers them. */
+/** Highest compression codec ID. Kafka numbers none, gzip, snappy, LZ4 and zstd from 0 to 4. */
 const CODEC_MAX = 4;
 
 /**
- * Headers of all records of a batch: as many as 1 MiB can hold. Compressed ones could be so many more that a look at each
- * would hold up the broker.
+ * Maximum number of record headers per batch, equal to the number that fits in 1 MiB uncompressed. A compressed
+ * batch could hold so many more that validating them would stall the broker.
  */
 const HEADERS_MAX = 2 ** 19;
 
-/** Records that a refusal names. */
+/** Maximum number of keyless records listed in an error. */
 const NAMED_MAX = 1_000;
 
-/** What one batch may be at most. */
+/** Limits that a record batch must satisfy. */
 export interface RecordBatchLimits {
-  /** Whole batch, header included. */
+  /** Maximum batch size, including the header. */
   readonly batchBytesMax: number;
   readonly recordsMax: number;
-  /** Whether each record must have a key, as where only the last one of each key is to stay. */
+  /** Whether every record must have a key, as compacted topics require. */
   readonly needsKeys?: boolean | undefined;
 }
 
-/** A refusal; the reasons are rows of the error table, `metadata` has every dynamic part of `message`. */
+/**
+ * A validation failure. `reason` is an error table reason, and `metadata` holds the values that caused the failure.
+ */
 export interface RecordBatchRefusal {
   readonly ok: false;
   readonly reason: 'CORRUPT_RECORD_BATCH' | 'UNSUPPORTED_RECORD_BATCH' | 'RECORD_BATCH_TOO_LARGE';
@@ -41,10 +43,10 @@ export interface RecordBatchRefusal {
   readonly metadata: Record<string, string>;
 }
 
-/** What the records themselves say. */
+/** The result of successfully validating the records of a batch. */
 export interface RecordsVerdict {
   readonly ok: true;
-  /** The greatest of the records' own timestamps; -1 for none. The header may say something else. */
+  /** The highest record timestamp, or -1 if there is none. It can differ from the value in the batch header. */
   readonly maxTimestampMs: number;
 }
 
@@ -55,15 +57,15 @@ export interface AcceptedBatch extends RecordsVerdict, Pick<RecordBatchLimits, '
 export type RecordBatchVerdict = AcceptedBatch | RecordBatchRefusal;
 
 /**
- * Accepts exactly one whole Kafka v2 batch without transaction or control records: sizes,
- * checksum, counts, producer and every record are checked. Base offset and leader epoch are not: the leader
- * overwrites them. Allocates nothing for each record.
+ * Validates that `batch` is exactly one complete Kafka v2 batch without transactional or control records. Checks
+ * the sizes, checksum, counts, producer fields and every record, without per-record allocations. Ignores the base
+ * offset and leader epoch, which the leader overwrites.
  *
- * Compressed records are not seen here, but by `validateRecords` once they are decompressed.
+ * The records of a compressed batch are not checked. Decompress them and call `validateRecords`.
  */
 export function validateRecordBatch(batch: Uint8Array, limits: RecordBatchLimits): RecordBatchVerdict {
   if (batch.length > limits.batchBytesMax) {
-    return refuse('RECORD_BATCH_TOO_LARGE', 'the record batch has more bytes than allowed', {
+    return refuse('RECORD_BATCH_TOO_LARGE', 'the record batch exceeds the maximum batch size', {
       size_bytes: batch.length,
       limit_bytes: limits.batchBytesMax,
     });
@@ -81,7 +83,7 @@ export function validateRecordBatch(batch: Uint8Array, limits: RecordBatchLimits
   if (refusal !== undefined) return refusal;
   const { needsKeys } = limits;
   if (header.compression !== 0) {
-    // As far as the header tells: the first record has the base timestamp.
+    // Estimate the maximum timestamp from the header. The base timestamp is the first record's timestamp.
     const maxTimestampMs = Math.max(header.baseTimestampMs, header.maxTimestampMs);
     return { ok: true, header, needsKeys, maxTimestampMs };
   }
@@ -89,10 +91,13 @@ export function validateRecordBatch(batch: Uint8Array, limits: RecordBatchLimits
   return verdict.ok ? { ok: true, header, needsKeys, maxTimestampMs: verdict.maxTimestampMs } : verdict;
 }
 
-/** Magic first: before it is known to be 2, no other field is known to be where we read it. */
+/**
+ * Checks the magic byte, length and checksum. The magic byte comes first because the other field positions depend
+ * on it.
+ */
 function refuseEnvelope(batch: Uint8Array, header: BatchHeader): RecordBatchRefusal | undefined {
   if (header.magic !== BATCH_MAGIC) {
-    return unsupported('the record batch is not of format version (magic) 2', { magic: header.magic });
+    return unsupported('the record batch is not in message format v2 (magic 2)', { magic: header.magic });
   }
   if (header.sizeBytes !== batch.length) {
     return corrupt('the length field of the record batch does not match its size', {
@@ -102,22 +107,22 @@ function refuseEnvelope(batch: Uint8Array, header: BatchHeader): RecordBatchRefu
   }
   const crc = crc32c(batch, BATCH_CRC_START);
   if (header.crc !== crc) {
-    return corrupt('the checksum of the record batch is wrong', { crc_field: header.crc, crc });
+    return corrupt('the record batch failed its CRC check', { crc_field: header.crc, crc });
   }
   return undefined;
 }
 
-/** Refuses a batch whose attributes say that it has what no broker of this release serves. */
+/** Rejects a batch whose attributes require a feature that this release does not support. */
 export function refuseFeatures(attributes: number): RecordBatchRefusal | undefined {
   const compression = attributes & BATCH_ATTRIBUTE.COMPRESSION_MASK;
   if (compression > CODEC_MAX) {
-    return unsupported('the record batch is compressed with a codec that is not served', { compression });
+    return unsupported('the record batch uses an unsupported compression codec', { compression });
   }
   if ((attributes & BATCH_ATTRIBUTE.TRANSACTIONAL) !== 0) {
-    return unsupported('the record batch is part of a transaction', { attributes });
+    return unsupported('transactional record batches are not supported', { attributes });
   }
   if ((attributes & BATCH_ATTRIBUTE.CONTROL) !== 0) {
-    return unsupported('the record batch holds control records', { attributes });
+    return unsupported('control record batches are not supported', { attributes });
   }
   if ((attributes & ~(BATCH_ATTRIBUTE.LOG_APPEND_TIME | BATCH_ATTRIBUTE.COMPRESSION_MASK)) !== 0) {
     return unsupported('the record batch has a delete horizon or unknown attributes', { attributes });
@@ -125,14 +130,14 @@ export function refuseFeatures(attributes: number): RecordBatchRefusal | undefin
   return undefined;
 }
 
-/** Without a producer id, -1, the epoch and the sequence mean nothing, as in Kafka. */
+/** Checks the producer fields. As in Kafka, the epoch and sequence number are ignored if the producer ID is -1. */
 function refuseProducer(header: BatchHeader): RecordBatchRefusal | undefined {
   const { producerId, producerEpoch, baseSequence } = header;
   if (producerId === -1) return undefined;
   if (Number.isSafeInteger(producerId) && producerId >= 0 && producerEpoch >= 0 && baseSequence >= 0) {
     return undefined;
   }
-  return corrupt('producer id, producer epoch or base sequence of the record batch is out of range', {
+  return corrupt('the producer ID, producer epoch or base sequence of the record batch is out of range', {
     producer_id: producerId,
     producer_epoch: producerEpoch,
     base_sequence: baseSequence,
@@ -149,7 +154,7 @@ function refuseCounts(header: BatchHeader, limits: RecordBatchLimits): RecordBat
     });
   }
   if (recordCount > limits.recordsMax) {
-    return refuse('RECORD_BATCH_TOO_LARGE', 'the record batch has more records than allowed', {
+    return refuse('RECORD_BATCH_TOO_LARGE', 'the record batch exceeds the maximum record count', {
       record_count: recordCount,
       limit_records: limits.recordsMax,
     });
@@ -166,7 +171,7 @@ function refuseTimestamps(header: BatchHeader): RecordBatchRefusal | undefined {
   });
 }
 
-/** Checks that `records`, from byte `start` on, are those of which `header` tells, and nothing else. */
+/** Validates that `records`, from byte `start` to the end, contains exactly the records that `header` declares. */
 export function validateRecords(
   records: Uint8Array,
   header: BatchHeader,
@@ -205,10 +210,12 @@ export function validateRecords(
     if (timestampMs > maxTimestampMs) maxTimestampMs = timestampMs;
   }
   if (walk.remainingBytes > 0) {
-    return corrupt('bytes follow the last record of the batch', { remaining_bytes: walk.remainingBytes });
+    return corrupt('the record batch has trailing bytes after its last record', {
+      remaining_bytes: walk.remainingBytes,
+    });
   }
   if (keyless.length > 0) {
-    return corrupt('records of the batch have no key, and the topic keeps the last one of each key', {
+    return corrupt('a compacted topic cannot accept records without a key', {
       keyless_records: keyless.join(),
     });
   }
@@ -216,13 +223,13 @@ export function validateRecords(
 }
 
 function tooManyHeaders(headers: number): RecordBatchRefusal {
-  return refuse('RECORD_BATCH_TOO_LARGE', 'the records of the batch have more headers than allowed', {
+  return refuse('RECORD_BATCH_TOO_LARGE', 'the record batch exceeds the maximum number of record headers', {
     headers,
     limit_headers: HEADERS_MAX,
   });
 }
 
-/** -1 is "none" (Kafka's RecordBatch.NO_TIMESTAMP). */
+/** Returns whether a timestamp is valid. -1 means no timestamp (Kafka's `RecordBatch.NO_TIMESTAMP`). */
 function isTimestamp(timestampMs: number): boolean {
   return Number.isSafeInteger(timestampMs) && timestampMs >= -1;
 }

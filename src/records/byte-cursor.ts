@@ -1,8 +1,8 @@
-/** A position that moves through bytes from outside and never leaves them. Pure. */
+/** A bounds-checked reader for untrusted bytes. */
 
-/** Bytes from outside break the format that they should follow. */
+/** Thrown when input bytes do not match the expected format. */
 export class MalformedBytesError extends Error {
-  /** Byte at which the damage was noticed. */
+  /** Byte position at which the error was detected. */
   readonly position: number;
 
   constructor(problem: string, position: number) {
@@ -12,10 +12,10 @@ export class MalformedBytesError extends Error {
   }
 }
 
-/** Reads `bytes` from `position` on. Every method throws `MalformedBytesError` rather than pass the end. */
+/** Reads `bytes` sequentially from `position`. A read past the end throws `MalformedBytesError`. */
 export class ByteCursor {
   readonly bytes: Uint8Array;
-  /** Next byte to read. */
+  /** Position of the next byte to read. */
   position: number;
 
   constructor(bytes: Uint8Array, position = 0) {
@@ -29,24 +29,24 @@ export class ByteCursor {
 
   readByte(): number {
     const byte = this.bytes[this.position];
-    if (byte === undefined) throw new MalformedBytesError('bytes end early', this.position);
+    if (byte === undefined) throw new MalformedBytesError('unexpected end of input', this.position);
     this.position++;
     return byte;
   }
 
-  /** Steps over `sizeBytes` bytes, at least 0. */
+  /** Skips `sizeBytes` bytes. The size must not be negative. */
   skip(sizeBytes: number): void {
     if (sizeBytes < 0) throw new MalformedBytesError(`negative size ${sizeBytes}`, this.position);
     if (sizeBytes > this.remainingBytes) {
       throw new MalformedBytesError(
-        `size ${sizeBytes} exceeds the ${this.remainingBytes} bytes left`,
+        `size ${sizeBytes} exceeds the ${this.remainingBytes} remaining bytes`,
         this.position,
       );
     }
     this.position += sizeBytes;
   }
 
-  /** A view of the next `sizeBytes` bytes, not a copy. */
+  /** Reads the next `sizeBytes` bytes as a view, without copying. */
   take(sizeBytes: number): Uint8Array {
     const start = this.position;
     this.skip(sizeBytes);

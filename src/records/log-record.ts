@@ -1,26 +1,26 @@
-/** What a record is, to those who write it and those who read it back. Pure. */
+/** Types for records that are appended to or read from the log. */
 
 import type { Offset } from './offset.js';
 
-/** A header of a record. Keys may repeat. */
+/** A record header. A record can have several headers with the same key. */
 export interface LogRecordHeader {
   readonly key: string;
-  /** Undefined is null. */
+  /** Header value. Undefined represents null. */
   readonly value: Uint8Array | undefined;
 }
 
 /** A record to append. */
 export interface LogRecord {
-  /** Undefined is null. */
+  /** Record key. Undefined represents null. */
   readonly key: Uint8Array | undefined;
-  /** Undefined is null (a tombstone). */
+  /** Record value. Undefined represents null (a tombstone). */
   readonly value: Uint8Array | undefined;
   readonly headers: readonly LogRecordHeader[];
-  /** Milliseconds since the Unix epoch; -1 for none. */
+  /** Timestamp in milliseconds since the Unix epoch, or -1 if there is none. */
   readonly timestampMs: number;
 }
 
-/** A record that has its place in the log. */
+/** A record that has been assigned an offset. */
 export interface StoredRecord extends LogRecord {
   readonly offset: Offset;
 }

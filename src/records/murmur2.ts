@@ -1,4 +1,4 @@
-/** Kafka's default partitioner: the same key goes to the same partition as with Kafka's Java client. Pure. */
+/** Kafka's default partitioner. Maps each key to the same partition as the Kafka Java client. */
 
 import { invariant } from '../base/invariant.js';
 
@@ -7,7 +7,7 @@ const MULTIPLIER = 0x5bd1e995;
 const SHIFT = 24;
 const SEED = 0x9747b28c;
 
-/** MurmurHash2 of `bytes` with Kafka's seed, as a signed 32-bit number. */
+/** Returns the MurmurHash2 of `bytes` with Kafka's seed, as a signed 32-bit integer. */
 export function murmur2(bytes: Uint8Array): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const tailBytes = bytes.length % 4;
@@ -25,11 +25,11 @@ export function murmur2(bytes: Uint8Array): number {
   return hash ^ (hash >>> 15);
 }
 
-/** The partition, from 0, of a record with this key in a topic with `partitionCount` (at least 1) partitions. */
+/** Returns the zero-based partition for a record key. `partitionCount` must be at least 1. */
 export function partitionForKey(key: Uint8Array, partitionCount: number): number {
   invariant(Number.isSafeInteger(partitionCount) && partitionCount >= 1, 'partition count out of range', {
     partitionCount,
   });
-  // Not an absolute value: Kafka clears the sign bit (Utils.toPositive).
+  // Clear the sign bit, as Kafka's `Utils.toPositive` does. An absolute value would give different partitions.
   return (murmur2(key) & 0x7fffffff) % partitionCount;
 }

@@ -1,13 +1,13 @@
-/** The word "offset": the position of a record in its partition. Pure. */
+/** The branded `Offset` type. */
 
 import { invariant } from '../base/invariant.js';
 
 declare const brand: unique symbol;
 
-/** Position of a record in its partition, from 0, dense. Never a log index: those count Raft entries. */
+/** Position of a record in its partition, starting at 0. Distinct from `LogIndex`, which numbers Raft entries. */
 export type Offset = number & { readonly [brand]: 'Offset' };
 
-/** Brands `value`, which must be a safe integer from 0. */
+/** Converts a non-negative safe integer to an `Offset`. */
 export function asOffset(value: number): Offset {
   invariant(Number.isSafeInteger(value) && value >= 0, 'offset out of range', { value });
   return value as Offset;

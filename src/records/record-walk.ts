@@ -1,47 +1,46 @@
 /**
- * Walks over the records of a batch without an object for each: an uncompressed batch, or what the compressed records
- * of one come to. Pure.
+ * Iterates over the records of an uncompressed or decompressed batch without allocating an object per record.
  *
- * A record (https://kafka.apache.org/documentation/#record): length varint (bytes after it), attributes int8
- * (unused), timestamp delta varlong, offset delta varint, key size varint, key, value size varint, value,
- * header count varint, then for each header key size varint, key, value size varint, value. Size -1 is null;
- * the key of a header cannot be null.
+ * Record layout (https://kafka.apache.org/documentation/#record): length varint (bytes after it), attributes int8
+ * (unused), timestamp delta varlong, offset delta varint, key size varint, key, value size varint, value, header
+ * count varint, then for each header: key size varint, key, value size varint, value. A size of -1 means null. A
+ * header key cannot be null.
  */
 
 import { BATCH_HEADER_BYTES } from './batch-header.js';
 import { ByteCursor, MalformedBytesError } from './byte-cursor.js';
 import { readVarint, readVarlong } from './varint.js';
 
-/** Size that stands for null. */
+/** Size that encodes a null key or value. */
 export const NULL_SIZE = -1;
 
 /**
- * Stands on one record at a time. The fields describe the record that the last `next` read; positions are
- * bytes from the start of the batch. All methods throw `MalformedBytesError` when the record breaks the format or
- * leaves the batch.
+ * A cursor over the records of a batch. Its fields describe the most recently read record, and positions are byte
+ * offsets into the buffer. All methods throw `MalformedBytesError` if a record is malformed or extends past the
+ * buffer.
  */
 export class RecordWalk {
   timestampDeltaMs = 0;
   offsetDelta = 0;
   keyStart = 0;
-  /** -1 for null, as `valueSize`. */
+  /** Key size in bytes, or -1 for a null key. `valueSize` uses the same convention. */
   keySize = NULL_SIZE;
   valueStart = 0;
   valueSize = NULL_SIZE;
   headerCount = 0;
-  /** First byte after the header count. */
+  /** Position of the first byte after the header count. */
   headersStart = 0;
   readonly #cursor: ByteCursor;
   #start = 0;
   #sizeBytes = 0;
   #end = 0;
 
-  /** @param start First byte of the records; left out, they stand behind the header of a batch. */
+  /** @param start Position of the first record. Defaults to the end of the batch header. */
   constructor(bytes: Uint8Array, start = BATCH_HEADER_BYTES) {
     this.#cursor = new ByteCursor(bytes, start);
   }
 
-  /** Bytes after the last record read. */
+  /** Number of bytes remaining after the last record read. */
   get remainingBytes(): number {
     return this.#cursor.remainingBytes;
   }
@@ -52,7 +51,7 @@ export class RecordWalk {
     this.end();
   }
 
-  /** Reads the next record up to its headers; `end` must follow. */
+  /** Reads the next record up to its headers. The caller must then call `end`. */
   begin(): void {
     const cursor = this.#cursor;
     this.#start = cursor.position;
@@ -72,20 +71,23 @@ export class RecordWalk {
     if (this.headerCount < 0) throw new MalformedBytesError('negative header count', cursor.position);
   }
 
-  /** Checks the headers, one by one, and that the record ends behind them. */
+  /** Validates the current record's headers and checks that the record ends after them. */
   end(): void {
     const cursor = this.#cursor;
     for (let nth = 0; nth < this.headerCount; nth++) {
       cursor.skip(readVarint(cursor));
       skipNullable(cursor, readVarint(cursor));
     }
-    // An inner length that passed the record's end inside the batch shows here.
+    // Detects a field length that runs past the end of the record but stays within the batch.
     if (cursor.position !== this.#end) {
-      throw new MalformedBytesError(`record of length ${this.#sizeBytes} has other contents`, this.#start);
+      throw new MalformedBytesError(
+        `record length ${this.#sizeBytes} does not match its contents`,
+        this.#start,
+      );
     }
   }
 
-  /** Reads no more than the deltas of the next record; the rest is not checked. */
+  /** Reads only the timestamp and offset deltas of the next record, and skips the rest without validation. */
   skim(): void {
     const cursor = this.#cursor;
     const end = readVarint(cursor) + cursor.position;
@@ -95,7 +97,7 @@ export class RecordWalk {
     cursor.skip(end - cursor.position);
   }
 
-  /** Steps over the next record without a look inside. */
+  /** Skips the next record without parsing it. */
   skip(): void {
     this.#cursor.skip(readVarint(this.#cursor));
   }

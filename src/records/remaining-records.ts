@@ -1,4 +1,6 @@
-/** Record batches of which some records go: the others keep their offsets and their times. Pure. */
+/**
+ * Rewrites record batches, for example after log compaction. Retained records keep their offsets and timestamps.
+ */
 
 import { crc32c } from '../base/crc32c.js';
 import { encodeRecordBatch } from './batch-encode.js';
@@ -15,21 +17,21 @@ import {
 import type { StoredRecord } from './log-record.js';
 import type { Offset } from './offset.js';
 
-/** Where one record stands in the records of a batch. */
+/** Byte range of one record within a batch body. */
 export interface RecordSpan {
   readonly start: number;
   readonly end: number;
 }
 
-/** What a header is to say that its batch does not say yet. */
+/** Header fields to overwrite when a batch is rewritten. */
 export interface ChangedFacts {
-  /** As the attributes have it; 0 for none. */
+  /** Compression codec ID, or 0 for no compression. */
   readonly compression: number;
   readonly recordCount?: number;
   readonly maxTimestampMs?: number;
 }
 
-/** `batch` with other bytes for its records. Its header says the same as before, but for `facts`. */
+/** Returns a copy of `batch` with `records` as its body and `updates` applied to its header. */
 export function withRecords(batch: Uint8Array, records: Uint8Array, facts: ChangedFacts): Uint8Array {
   const made = new Uint8Array(BATCH_HEADER_BYTES + records.length);
   made.set(batch.subarray(0, BATCH_HEADER_BYTES));
@@ -45,7 +47,7 @@ export function withRecords(batch: Uint8Array, records: Uint8Array, facts: Chang
   return made;
 }
 
-/** The bytes of some records, one behind the other. */
+/** Concatenates the given byte ranges of `records`. */
 export function joined(records: Uint8Array, spans: readonly RecordSpan[]): Uint8Array {
   const bytes = new Uint8Array(spans.reduce((sum, { start, end }) => sum + end - start, 0));
   let at = 0;
@@ -57,8 +59,8 @@ export function joined(records: Uint8Array, spans: readonly RecordSpan[]): Uint8
 }
 
 /**
- * Batches of records whose offsets rise, without holes inside of a batch: clients of the first release count records from the
- * base offset.
+ * Encodes records, which must be in offset order, as batches without internal offset gaps. Clients of the first
+ * release need this, because they derive offsets by counting from the base offset.
  */
 export function denseBatches(records: readonly StoredRecord[], leaderEpoch: number): Uint8Array[] {
   const runs: { readonly baseOffset: Offset; readonly records: StoredRecord[] }[] = [];

@@ -1,11 +1,13 @@
-/** UTF-8 without TextEncoder and TextDecoder, which pure code cannot see. Pure. */
+/** UTF-8 encoding and decoding for the pure modules, which cannot use `TextEncoder` or `TextDecoder`. */
 
 const REPLACEMENT = 0xfffd;
 
-/** Code units, or one more, handed to one String.fromCharCode call: more arguments could overflow the stack. */
+/**
+ * Approximate maximum number of code units per `String.fromCharCode` call. More arguments could overflow the stack.
+ */
 const UNITS_PER_CALL_MAX = 4096;
 
-/** Size in bytes of `text` in UTF-8. */
+/** Returns the size of `text` in UTF-8 bytes. */
 export function utf8Size(text: string): number {
   let sizeBytes = 0;
   for (let at = 0; at < text.length; at++) {
@@ -17,8 +19,8 @@ export function utf8Size(text: string): number {
 }
 
 /**
- * Writes `text` into `bytes` from `position` and returns the position after it. There must be room
- * for `utf8Size(text)` bytes. A lone surrogate becomes U+FFFD.
+ * Writes `text` to `bytes` at `position` and returns the next write position. `bytes` must have space for
+ * `utf8Size(text)` bytes. A lone surrogate becomes U+FFFD.
  */
 export function writeUtf8(bytes: Uint8Array, position: number, text: string): number {
   let next = position;
@@ -44,7 +46,7 @@ export function writeUtf8(bytes: Uint8Array, position: number, text: string): nu
   return next;
 }
 
-/** `text` in UTF-8. A lone surrogate becomes U+FFFD. */
+/** Encodes `text` as UTF-8. A lone surrogate becomes U+FFFD. */
 export function encodeUtf8(text: string): Uint8Array {
   const bytes = new Uint8Array(utf8Size(text));
   writeUtf8(bytes, 0, text);
@@ -52,12 +54,12 @@ export function encodeUtf8(text: string): Uint8Array {
 }
 
 /**
- * The text of `bytes`. Never fails: each maximal invalid part becomes one U+FFFD, as the WHATWG
- * Encoding Standard's UTF-8 decoder does (section 8.1.1). A byte order mark is kept.
+ * Decodes UTF-8 without throwing. Each maximal invalid subsequence becomes one U+FFFD, as in the WHATWG Encoding
+ * Standard (section 8.1.1). A byte order mark is preserved.
  */
 export function decodeUtf8(bytes: Uint8Array): string {
   let text = '';
-  // A plain array: of a typed one each unit would pass an iterator.
+  // Use a plain array, because spreading a typed array goes through an iterator.
   let units: number[] = [];
   let position = 0;
   while (position < bytes.length) {
@@ -90,13 +92,13 @@ export function decodeUtf8(bytes: Uint8Array): string {
   return text + String.fromCharCode(...units);
 }
 
-/** The code point at `at`, with U+FFFD for a surrogate that has no partner. */
+/** Returns the code point at index `at`, or U+FFFD for a lone surrogate. */
 function codePointAt(text: string, at: number): number {
   const point = text.codePointAt(at) ?? REPLACEMENT;
   return point >= 0xd800 && point <= 0xdfff ? REPLACEMENT : point;
 }
 
-/** How many bytes follow `lead` in a valid sequence; 0 when `lead` cannot begin one. */
+/** Returns the number of continuation bytes that follow `lead`, or 0 if `lead` is not a valid lead byte. */
 function followingBytes(lead: number): number {
   if (lead >= 0xc2 && lead <= 0xdf) return 1;
   if (lead >= 0xe0 && lead <= 0xef) return 2;
@@ -104,7 +106,10 @@ function followingBytes(lead: number): number {
   return 0;
 }
 
-/** Whether `byte` may be the `nth` byte after `lead`: bars overlong forms, surrogates and points beyond U+10FFFF. */
+/**
+ * Returns whether `byte` is valid as continuation byte `nth` after `lead`. Rejects overlong encodings, surrogates
+ * and code points above U+10FFFF.
+ */
 function continues(lead: number, nth: number, byte: number): boolean {
   if (nth > 0) return byte >= 0x80 && byte <= 0xbf;
   const least = lead === 0xe0 ? 0xa0 : lead === 0xf0 ? 0x90 : 0x80;

@@ -1,21 +1,27 @@
 /**
- * Varint (32 bits) and varlong (64 bits) of Kafka's record format: protobuf's zigzag encoding, seven bits a
- * byte from the lowest on, the high bit set on all bytes but the last. Pure.
+ * The varint (32-bit) and varlong (64-bit) types of Kafka's record format. They use protobuf's zigzag encoding:
+ * seven bits per byte, least significant first, with the high bit set on every byte except the last.
  *
- * Zigzag puts the sign into the lowest bit. What stands above it is here called the magnitude: n for n >= 0,
- * and -n - 1 below 0. Split so, numbers up to 2^53 stay exact without bigint.
+ * Zigzag encoding stores the sign in the lowest bit. This module calls the remaining bits the magnitude: n for n >=
+ * 0, and -n - 1 for n < 0. Handling sign and magnitude separately keeps values up to 2^53 exact without bigint.
  */
 
 import { invariant } from '../base/invariant.js';
 import { MalformedBytesError, type ByteCursor } from './byte-cursor.js';
 import { INT32_MAX } from '../base/limits.js';
 
-/** Longest varlong that holds a safe integer: 6 bits in the first byte, 7 in each other. */
+/**
+ * Maximum size of a varlong that holds a safe integer. The first byte carries 6 bits of magnitude and each later
+ * byte carries 7.
+ */
 const VARLONG_BYTES_MAX = 8;
 
 const INT32_MIN = -2_147_483_648;
 
-/** Size in bytes of the varlong of a safe integer: 1 to 8. A varint of the same number has the same size. */
+/**
+ * Returns the encoded size of a safe integer as a varlong, from 1 to 8 bytes. A varint of the same value has the
+ * same size.
+ */
 export function varlongSize(value: number): number {
   let magnitude = value < 0 ? -value - 1 : value;
   let sizeBytes = 1;
@@ -25,13 +31,13 @@ export function varlongSize(value: number): number {
   return sizeBytes;
 }
 
-/** Size in bytes of the varint of an int32: 1 to 5. */
+/** Returns the encoded size of an int32 as a varint, from 1 to 5 bytes. */
 export function varintSize(value: number): number {
   const zigzag = ((value << 1) ^ (value >> 31)) >>> 0;
   return zigzag < 0x80 ? 1 : zigzag < 0x4000 ? 2 : zigzag < 0x20_0000 ? 3 : zigzag < 0x1000_0000 ? 4 : 5;
 }
 
-/** Writes a safe integer into `bytes` from `position`; returns the position after it. */
+/** Writes a safe integer as a varlong at `position` and returns the next write position. */
 export function writeVarlong(bytes: Uint8Array, position: number, value: number): number {
   invariant(Number.isSafeInteger(value), 'varlong out of range', { value });
   const sign = value < 0 ? 1 : 0;
@@ -48,7 +54,7 @@ export function writeVarlong(bytes: Uint8Array, position: number, value: number)
   return next;
 }
 
-/** Writes an int32 into `bytes` from `position`; returns the position after it. */
+/** Writes an int32 as a varint at `position` and returns the next write position. */
 export function writeVarint(bytes: Uint8Array, position: number, value: number): number {
   invariant((value | 0) === value, 'varint out of range', { value });
   let zigzag = ((value << 1) ^ (value >> 31)) >>> 0;
@@ -62,8 +68,10 @@ export function writeVarint(bytes: Uint8Array, position: number, value: number):
 }
 
 /**
- * Reads a varlong. Throws `MalformedBytesError` when the bytes end early, when it is overlong (more bytes
- * than its number needs), and when the number is no safe integer.
+ * Reads a varlong.
+ *
+ * @throws MalformedBytesError if the input is truncated, the encoding is overlong, or the value is not a safe
+ * integer.
  */
 export function readVarlong(cursor: ByteCursor): number {
   const start = cursor.position;
@@ -83,11 +91,15 @@ export function readVarlong(cursor: ByteCursor): number {
   return value;
 }
 
-/** Reads a varint. Throws as `readVarlong` does, and when the number is no int32. */
+/**
+ * Reads a varint.
+ *
+ * @throws MalformedBytesError if the input is truncated, the encoding is overlong, or the value is not an int32.
+ */
 export function readVarint(cursor: ByteCursor): number {
   const start = cursor.position;
   const first = cursor.readByte();
-  // Nearly every varint of a record is one byte.
+  // Fast path: most varints in a record are one byte long.
   if (first < 0x80) return (first >>> 1) ^ -(first & 1);
   cursor.position = start;
   const value = readVarlong(cursor);

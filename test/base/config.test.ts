@@ -40,7 +40,7 @@ describe('the settings of a broker', () => {
     expect(parse({ ...GOOD, requireTls: true }).tlsDir).toBeUndefined();
     const open = { listen: '0.0.0.0:7001', requireTls: true };
     expect(refusal(open).message).toMatch(
-      /--require-tls: other machines would reach 0\.0\.0\.0:7001 without TLS/,
+      /--require-tls: 0\.0\.0\.0:7001 would accept plaintext connections from other machines/,
     );
     expect(refusal({ ...open, tlsDir: 'certs', allowPlaintext: true }).message).toMatch(/--allow-plaintext/);
     expect(parse({ ...GOOD, ...open, tlsDir: 'certs' }).tlsDir).toBe('certs');

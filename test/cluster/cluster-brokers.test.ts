@@ -40,7 +40,7 @@ describe('registerBroker', () => {
       } as const;
       const { reason, message } = rig.refusal({ ...command, incarnation: 'other' });
       expect(reason).toBe('CLUSTER_MISMATCH');
-      expect(message).toMatch(status === 'REPLACING' ? /once .* JOINING/ : /bellwether broker replace n3/);
+      expect(message).toMatch(status === 'REPLACING' ? /after .* JOINING/ : /bellwether broker replace n3/);
     },
   );
 });
@@ -61,7 +61,7 @@ describe('addBroker', () => {
     for (const peerAddress of ['n2:2', 'n2:1']) {
       const refusal = rig.refusal({ kind: 'addBroker', id: 'n4', peerAddress });
       expect(refusal.reason).toBe('BROKER_CHANGE_REFUSED');
-      expect(refusal.message).toContain(`${peerAddress} is an address of broker n2`);
+      expect(refusal.message).toContain(`${peerAddress} is already used by broker n2`);
     }
   });
 

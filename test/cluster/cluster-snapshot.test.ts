@@ -171,19 +171,19 @@ describe('a cluster log with snapshots', () => {
     const log = new ClusterLog();
     log.committedTo(asLogIndex(4));
     const data = log.snapshot(asLogIndex(4));
-    expect(() => log.snapshot(asLogIndex(3))).toThrow('of what has been applied');
+    expect(() => log.snapshot(asLogIndex(3))).toThrow('must be taken at the applied index');
     expect(() => {
       log.restored(snapshotAt(5, data));
-    }).toThrow('stands for applied entries');
+    }).toThrow('must cover its index');
     expect(() => {
       log.restored(snapshotAt(3, data));
-    }).toThrow('never goes back');
+    }).toThrow('must not decrease');
     expect(() => {
       log.compactedTo(asLogIndex(5));
     }).toThrow('only committed entries');
     log.compactedTo(asLogIndex(4));
     expect(() => {
       log.appended(entryOf(4, { kind: 'deleteTopic', topic: 'a' }));
-    }).toThrow('entries follow the snapshot');
+    }).toThrow('must follow the snapshot index');
   });
 });

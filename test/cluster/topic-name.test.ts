@@ -37,7 +37,7 @@ describe('topicNameProblem', () => {
     ['', 'must not be empty'],
     ['.', 'must not be "." or ".."'],
     ['..', 'must not be "." or ".."'],
-    ['orders\n', 'may have only the characters a-z, A-Z, 0-9, ".", "_" and "-"'],
+    ['orders\n', 'may contain only the characters a-z, A-Z, 0-9, ".", "_" and "-"'],
     ['a'.repeat(250), 'must have at most 249 characters'],
   ])('says what is wrong with %j', (name, problem) => {
     expect(topicNameProblem(name)).toBe(problem);

@@ -15,7 +15,7 @@ describe('the report', () => {
         offsets: [0],
         values: [7],
         operations: [lost],
-        text: 'value 7 of orders/0 was acknowledged at offset 0 and never read, though offsets up to 1 were',
+        text: 'value 7 of orders/0 was acknowledged at offset 0 and never read, although offsets up to 1 were read',
       },
     ]);
   });
@@ -72,17 +72,19 @@ describe('the report', () => {
       polled(2, [[99, 99]]),
     ]).anomalies.filter(({ kind }) => kind === 'poll-skip');
     expect(skip?.offsets).toHaveLength(WITNESSES_MAX);
-    expect(skip?.text).toContain('left out 98');
+    expect(skip?.text).toContain('skipped 98');
   });
 
   it('refuses a history in which a key was sent one value twice: it proves nothing', () => {
-    expect(() => checkHistory([sent(1, 7, 0), sent(2, 7, 1)])).toThrow(/a value is sent to a key once/);
+    expect(() => checkHistory([sent(1, 7, 0), sent(2, 7, 1)])).toThrow(
+      /a value must be sent to a key only once/,
+    );
   });
 
   it('reads well', () => {
     expect(describeReport(checkHistory([refused(1, 7), polled(2, [[0, 7]])]))).toBe(
       '0 acknowledged, 1 read, 0 of unknown outcome, 0 unread; G1a 1\n' +
-        '  G1a: value 7 of orders/0 was read at offset 0, though its sender was told that it failed',
+        '  G1a: value 7 of orders/0 was read at offset 0, although its send was reported as failed',
     );
     expect(describeReport(checkHistory([sent(1, 7, 0), polled(2, [[0, 7]])]))).toBe(
       '1 acknowledged, 1 read, 0 of unknown outcome, 0 unread; no anomalies',

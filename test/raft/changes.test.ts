@@ -71,7 +71,7 @@ describe('a defect is', () => {
   });
 
   it('a leader that removes itself', () => {
-    expect(() => group().changeMembership('n1', voters('n2', 'n3'))).toThrow(/does not remove itself/);
+    expect(() => group().changeMembership('n1', voters('n2', 'n3'))).toThrow(/must not remove itself/);
   });
 });
 

@@ -73,12 +73,12 @@ describe('appending a leader’s entries (Raft 5.3)', () => {
 
   it('a gap is a defect', () => {
     const { log } = setUp(1);
-    expect(() => log.append(entry(3, 1))).toThrow(/no gaps/);
+    expect(() => log.append(entry(3, 1))).toThrow(/must be contiguous/);
   });
 
   it('a term that falls is a defect', () => {
     const { log } = setUp(2);
-    expect(() => log.append(entry(2, 1))).toThrow(/terms never fall/);
+    expect(() => log.append(entry(2, 1))).toThrow(/terms must not decrease/);
   });
 });
 
@@ -217,6 +217,8 @@ describe('recovery', () => {
   });
 
   it('refuses a commit index ahead of the log', () => {
-    expect(() => new RaftLog(new FakeDisk(), ALONE, undefined, asLogIndex(1))).toThrow(/inside the log/);
+    expect(() => new RaftLog(new FakeDisk(), ALONE, undefined, asLogIndex(1))).toThrow(
+      /must not exceed the last index/,
+    );
   });
 });

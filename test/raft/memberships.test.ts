@@ -66,6 +66,6 @@ describe('memberships', () => {
   });
 
   it('has none before the log', () => {
-    expect(() => known(7).at(asLogIndex(6))).toThrow(/at every index/);
+    expect(() => known(7).at(asLogIndex(6))).toThrow(/every log index must have a membership/);
   });
 });

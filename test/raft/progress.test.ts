@@ -265,7 +265,7 @@ describe('a snapshot on its way', () => {
   it('has something new', () => {
     expect(() => {
       replicating(9).toSnapshot(snapshot);
-    }).toThrow(/something new/);
+    }).toThrow(/ahead of the match index/);
   });
 });
 

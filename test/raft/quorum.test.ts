@@ -73,6 +73,6 @@ describe('voteResult', () => {
   });
 
   it('more votes than voters are a defect', () => {
-    expect(() => voteResult(3, 2, 2)).toThrow(/more votes than voters/);
+    expect(() => voteResult(3, 2, 2)).toThrow(/vote count must not exceed the voter count/);
   });
 });

@@ -124,6 +124,6 @@ describe('a disk that contradicts itself', () => {
     };
     const { log } = disk.recover();
     const hardState = { term: asTerm(2), votedFor: undefined, commit: asLogIndex(0) };
-    expect(() => new Raft(config, disk, { hardState, log })).toThrow(/later term/);
+    expect(() => new Raft(config, disk, { hardState, log })).toThrow(/must not exceed the current term/);
   });
 });

@@ -112,7 +112,7 @@ describe('validateRecordBatch', () => {
     ['a producer id without epoch', 7n, -1, 0],
     ['a producer id without sequence', 7n, 0, -1],
   ])('refuses %s as corrupt', (_name, id, epoch, sequence) => {
-    expect(verdictOf(ofProducer(id, epoch, sequence))).toContain('CORRUPT_RECORD_BATCH: producer id');
+    expect(verdictOf(ofProducer(id, epoch, sequence))).toContain('CORRUPT_RECORD_BATCH: the producer ID');
   });
 
   it('accepts log append time and the timestamp -1', () => {
@@ -175,29 +175,29 @@ describe('validateRecordBatch', () => {
   it('refuses a wrong checksum', () => {
     const batch = batchOf(1);
     batch[batch.length - 1] = 1;
-    expect(verdictOf(batch)).toContain('CORRUPT_RECORD_BATCH: the checksum');
+    expect(verdictOf(batch)).toContain('CORRUPT_RECORD_BATCH: the record batch failed its CRC check');
   });
 
   // A record: length, attributes, timestamp delta, offset delta, key size, value size, header count.
   it.each([
     ['the smallest record is fine', '0c 00 00 00 01 01 00', 'ok'],
     ['a header with null value is fine', '12 00 00 00 01 01 02 02 61 01', 'ok'],
-    ['no bytes for the record', '', 'bytes end early'],
-    ['a length beyond the batch', '0e 00 00 00 01 01 00', 'has other contents'],
-    ['a length before the record ends', '0a 00 00 00 01 01 00', 'has other contents'],
-    ['a negative length', '01 00 00 00 01 01 00', 'has other contents'],
-    ['a key beyond the batch', '0c 00 00 00 04 01 00', 'bytes end early'],
+    ['no bytes for the record', '', 'unexpected end of input'],
+    ['a length beyond the batch', '0e 00 00 00 01 01 00', 'does not match its contents'],
+    ['a length before the record ends', '0a 00 00 00 01 01 00', 'does not match its contents'],
+    ['a negative length', '01 00 00 00 01 01 00', 'does not match its contents'],
+    ['a key beyond the batch', '0c 00 00 00 04 01 00', 'unexpected end of input'],
     ['a key much beyond the batch', '0c 00 00 00 7e 01 00', 'exceeds'],
     ['a key of size -2', '0c 00 00 00 03 01 00', 'negative size -2'],
     ['a value beyond the batch', '0c 00 00 00 01 04 00', 'exceeds'],
     ['a negative header count', '0c 00 00 00 01 01 01', 'negative header count'],
-    ['more headers than bytes', '10 00 00 00 01 01 fe7f 00', 'bytes end early'],
+    ['more headers than bytes', '10 00 00 00 01 01 fe7f 00', 'unexpected end of input'],
     ['a header with null key', '10 00 00 00 01 01 02 01 01', 'negative size -1'],
     ['a wrong offset delta', '0c 00 00 02 01 01 00', 'offset delta'],
     ['an overlong varint', '0e 00 00 8000 01 01 00', 'overlong'],
     ['a record timestamp below -1', '0c 00 03 00 01 01 00', 'timestamp of a record'],
-    ['a byte after the last record', '0c 00 00 00 01 01 00 00', 'bytes follow'],
-    ['a record more than counted', '0c 00 00 00 01 01 00 0c 00 00 02 01 01 00', 'bytes follow'],
+    ['a byte after the last record', '0c 00 00 00 01 01 00 00', 'trailing bytes'],
+    ['a record more than counted', '0c 00 00 00 01 01 00 0c 00 00 02 01 01 00', 'trailing bytes'],
   ])('checks every record: %s', (_name, recordsHex, expected) => {
     const verdict = verdictOf(batchAround(recordsHex));
     expect(verdict).toContain(expected);

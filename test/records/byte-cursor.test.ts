@@ -19,9 +19,9 @@ describe('byte cursor', () => {
 
   it('never passes the end, and says where it stood', () => {
     const cursor = new ByteCursor(Uint8Array.of(1));
-    expect(() => cursor.skip(2)).toThrow(new MalformedBytesError('size 2 exceeds the 1 bytes left', 0));
+    expect(() => cursor.skip(2)).toThrow(new MalformedBytesError('size 2 exceeds the 1 remaining bytes', 0));
     expect(() => cursor.take(-1)).toThrow(MalformedBytesError);
     cursor.skip(1);
-    expect(() => cursor.readByte()).toThrow('bytes end early at byte 1');
+    expect(() => cursor.readByte()).toThrow('unexpected end of input at byte 1');
   });
 });
