@@ -1,8 +1,8 @@
 /**
- * One broker: all its groups, what it knows of its peers, and the operations that clients may ask for.
+ * A broker: wires together its Raft groups, its peer state and the components that serve client requests.
  *
- * Knows neither gRPC nor the network: peers are behind `PeerTransport`, time behind `Clock`, the disk
- * behind the journal's file system.
+ * The class does not depend on gRPC or the network. It reaches peers through `PeerTransport`, time through `Clock`,
+ * and the disk through the journal's file system.
  */
 
 import { GroupRegistry } from '../groups/group-registry.js';
@@ -147,7 +147,10 @@ export class Broker {
     this.#registerListeners();
   }
 
-  /** The order matters: the timeline must see an election before the announcer reports it. */
+  /**
+   * Registers the components' event listeners. The order matters: the timeline must see an election before the
+   * announcer reports it.
+   */
   #registerListeners(): void {
     this.#listeners.onRaftGroups(
       this.#groupEvents,
@@ -170,12 +173,12 @@ export class Broker {
     );
   }
 
-  /** Registers a listener for changes of the cluster metadata. It runs after the broker's own components. */
+  /** Registers a listener for cluster metadata changes. The listener runs after the broker's own components. */
   onMetadata(listener: ClusterEvents): void {
     this.#listeners.onMetadata(listener);
   }
 
-  /** What most parts look at. */
+  /** Dependencies that most of the broker's components share. */
   get #surroundings() {
     return {
       self: this.id,
@@ -296,7 +299,10 @@ export class Broker {
     });
   }
 
-  /** Joins: creates the groups that the disk knows. `peers.start` makes it heard. */
+  /**
+   * Starts the broker and recreates the Raft groups that are stored on disk. Call `peers.start` to connect to other
+   * brokers.
+   */
   start(): void {
     const { bootstrap: voters } = this.options;
     const spec = { voters, votesFrom: asLogIndex(0), machine: this.cluster, persistCommit: true };
@@ -308,12 +314,15 @@ export class Broker {
     this.#scrub.start();
   }
 
-  /** HOST:PORT that other brokers are told. */
+  /** The inter-broker address (HOST:PORT) that this broker advertises. */
   get peerAddress(): string {
     return this.options.peerAddresses.get(this.id) ?? this.options.peerAddress;
   }
 
-  /** Stops taking part. What was submitted to the journal is its owner's to close. */
+  /**
+   * Stops the broker. The journal's owner is responsible for closing the journal, which may still have pending
+   * writes.
+   */
   stop(): void {
     this.#stopped = true;
     this.readiness.draining();
@@ -321,7 +330,7 @@ export class Broker {
     this.votes.close();
   }
 
-  /** Ends the broker's part in the cluster for good: its disk, or its identity, cannot be trusted. */
+  /** Stops the broker permanently after a fatal error that makes its disk or its identity untrustworthy. */
   fail(error: BellwetherError): void {
     if (this.#failed !== undefined || this.#stopped) return;
     this.#failed = error;
@@ -334,12 +343,12 @@ export class Broker {
     this.fail(error instanceof BellwetherError ? error : asDefect(error));
   }
 
-  /** False once the broker has failed or was stopped. */
+  /** Whether the broker is running, that is, has neither failed nor been stopped. */
   get isServing(): boolean {
     return this.#failed === undefined && !this.#stopped;
   }
 
-  /** Throws when the broker must not serve any more. */
+  /** Throws if the broker has failed or has been stopped. */
   checkServing(): void {
     if (this.#failed !== undefined) throw hasFailed(this.id, this.#failed);
     if (this.#stopped) throw isStopping(this.id);
@@ -349,7 +358,10 @@ export class Broker {
     return broker === this.id || this.liveness.isUp(broker);
   }
 
-  /** This broker's part of a Raft group, which knows by then which links are up. */
+  /**
+   * Returns this broker's replica of a Raft group, if any. This is not a plain lookup: it first delivers the
+   * group's pending link events, so that the group knows which peers are up.
+   */
   group(id: GroupId): RaftGroup | undefined {
     this.#groupEvents.tell(id);
     return this.#scheduler.groups.get(id);
@@ -360,12 +372,16 @@ export class Broker {
     this.#dispatcher.step(group, message);
   }
 
-  /** Handles an announcement that `from` has gained or given up the leadership of a group. */
+  /** Handles an announcement that broker `from` has become the leader of a Raft group or has stepped down. */
   leaderAnnounced(from: BrokerId, announcement: LeaderAnnouncement): void {
     this.#dispatcher.leaderAnnounced(from, announcement);
   }
 
-  /** The assignment of a partition. @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION */
+  /**
+   * Returns the replica assignment of a partition.
+   *
+   * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION
+   */
   assignment(topic: string, partition: number): PartitionAssignment {
     const assignment = this.cluster.state.partition(topic, partition);
     if (assignment !== undefined) return assignment;
@@ -374,32 +390,39 @@ export class Broker {
   }
 
   /**
-   * Asked before this broker denies that something exists: it cannot know while it hears no controller.
+   * Checks that this broker is in contact with the controller. Call it before reporting that a resource does not
+   * exist, because without a controller the local metadata may be stale.
    *
-   * @throws BellwetherError NO_LEADER, or NOT_LEADER with the controller
+   * @throws BellwetherError NO_LEADER, or NOT_LEADER with the controller as the leader hint
    */
   checkInformed(): void {
     const hasController = this.table.leaderOf(CLUSTER_GROUP) !== undefined;
     if (this.cluster.state.clusterId === '' || !hasController) throw this.clusterElsewhere();
   }
 
-  /** This broker's replica of a partition; undefined when it has none. */
+  /** Returns this broker's replica of a partition, or undefined if it has none. */
   replica(group: GroupId): PartitionHost | undefined {
     return this.#follower.partitions.get(group);
   }
 
-  /** Makes a replica, or tells it of links, before its turn: a client needs it. */
+  /**
+   * Bypasses throttling for a partition that a client needs: creates its replica and delivers its pending link
+   * events immediately.
+   */
   hurry(group: GroupId): void {
     this.partitions.hurry(group);
     this.#groupEvents.tell(group);
   }
 
-  /** Those of which this broker keeps replicas. */
+  /** The partition replicas that this broker hosts. */
   get partitions(): Partitions {
     return this.#follower.partitions;
   }
 
-  /** The error for a request that belongs to another broker: NOT_LEADER with a hint, or NO_LEADER. */
+  /**
+   * Creates the error for a request that must go to the leader: NOT_LEADER with a leader hint, NO_LEADER if no
+   * other leader is known, or UNKNOWN_TOPIC_OR_PARTITION if the partition was deleted.
+   */
   elsewhere(group: GroupId, subject: Subject): BellwetherError {
     const leader = this.table.leaderOf(group);
     if (this.cluster.state.isDeleted(group)) return unknownPartition(subject);
@@ -412,8 +435,8 @@ export class Broker {
   }
 
   /**
-   * A broken invariant leaves a replica that nobody may trust: the broker stops. Whoever brought the
-   * message is not to blame, and could only crash of it.
+   * Runs `act` and fails the broker if it throws, because an invariant violation leaves a replica in an
+   * untrustworthy state. The error is not rethrown, because the caller that delivered the message cannot handle it.
    */
   #guarded(act: () => void): void {
     try {

@@ -1,8 +1,10 @@
 /**
- * Counts the partitions of the cluster that are not as they should be, and what this broker has of them: for metrics,
- * and to know when its replicas have caught up after a start.
+ * Collects partition statistics: cluster-wide counts, such as leaderless and under-replicated partitions, and this
+ * broker's replica counts, log sizes and consumer lag. They feed the metrics and show when the local replicas have
+ * caught up after a restart.
  *
- * Nobody who asks waits for it: it goes through all partitions again and again, a bounded number in a turn.
+ * The collector scans all partitions repeatedly in the background, a bounded number per event loop iteration, so
+ * reading the statistics never blocks.
  */
 
 import type { PartitionAssignment } from '../cluster/cluster-types.js';
@@ -15,56 +17,61 @@ import { CLUSTER_GROUP } from './metadata/cluster-host.js';
 import type { PartitionHost } from './partition/partition-host.js';
 import type { UnreadyReason } from './health/readiness.js';
 
-/** Partitions and committed offsets that the census looks at in one turn, and the pause before the next one. */
+/** Maximum number of partitions and committed offsets to scan in one event loop iteration. */
 const CENSUS_LOOKS_MAX = 512;
-/** Partitions and committed offsets that the census looks at in one turn, and the pause before the next one. */
+/** Delay between consecutive batches within one scan. */
 const CENSUS_TURN_MS = 20;
-/** Pause between two rounds of it, and while a broker that has started waits for its replicas to catch up. */
+/** Delay between scans. */
 export const CENSUS_PAUSE_MS = 2_000;
-/** Pause between two rounds of it, and while a broker that has started waits for its replicas to catch up. */
+/** Delay between scans after startup, until the broker's replicas have caught up. */
 const CENSUS_EARLY_PAUSE_MS = 100;
-/** How long a broker that has started may wait for them before it counts as ready all the same. */
+/**
+ * Maximum time after startup to wait for the replicas to catch up. After this time the broker reports ready anyway.
+ */
 const CATCH_UP_MS_MAX = 600_000;
-/** Pairs of consumer group and topic whose lag is kept apart. */
+/** Maximum number of (consumer group, topic) pairs whose lag is tracked individually. */
 const LAGS_MAX = 10_000;
 
-/** What this broker keeps of a topic. */
+/** Total log size of a topic's replicas on this broker. */
 export interface TopicBytes {
   readonly topic: string;
   bytes: number;
 }
 
-/** How far a consumer group is behind in the partitions of a topic that this broker leads. */
+/** Consumer lag of a group on the partitions of one topic that this broker leads. */
 export interface Lag {
   readonly group: string;
   readonly topic: string;
   records: number;
-  /** Age of the oldest record that it has not read. */
+  /** Age of the oldest record that the consumer group has not consumed. */
   ms: number;
 }
 
-/** What one round has counted. */
+/** The statistics from one scan of all partitions. */
 export class Counts {
-  /** Of the whole cluster, as this broker knows it. */
+  /**
+   * Number of partitions in the cluster. The next five counts are also cluster-wide, based on this broker's
+   * metadata.
+   */
   partitions = 0;
   leaderless = 0;
   underMinInsync = 0;
   underReplicated = 0;
   notPreferred = 0;
   reassignments = 0;
-  /** Of this broker. */
+  /** Number of leader replicas on this broker. `followers` and `catchingUp` also count local replicas. */
   leaders = 0;
   followers = 0;
   catchingUp = 0;
-  /** The largest topics, and the others together. */
+  /** Log sizes of the largest topics, plus one entry that aggregates all other topics. */
   topics: readonly TopicBytes[] = [];
-  /** The same of lags. */
+  /** The largest consumer lags, plus one entry that aggregates all other lags. */
   lags: readonly Lag[] = [];
-  /** Topics and lags that are told together only. */
+  /** Number of topics and lags that are reported only in the aggregate entries. */
   dropped = 0;
 }
 
-/** Adds up what is told by topic, or by consumer group and topic. */
+/** Aggregates log sizes by topic, and consumer lag by consumer group and topic. */
 class Sums {
   readonly #topics = new Map<string, TopicBytes>();
   readonly #lags = new Map<string, Lag>();
@@ -119,7 +126,7 @@ export class Census {
   #hasCaughtUp = false;
   #cancel: (() => void) | undefined;
 
-  /** @param catchUpMsMax How long it waits after a start until the replicas of this broker have caught up. */
+  /** @param catchUpMsMax Maximum time after startup to wait for this broker's replicas to catch up. */
   constructor(broker: Broker, catchUpMsMax: number = CATCH_UP_MS_MAX) {
     this.#broker = broker;
     this.#catchUpMsMax = catchUpMsMax;
@@ -134,14 +141,15 @@ export class Census {
     this.#cancel?.();
   }
 
-  /** Of the last whole round. */
+  /** The statistics from the last complete scan. */
   get counts(): Readonly<Counts> {
     return this.#counts;
   }
 
   /**
-   * Why nobody should count on this broker: its health; and after a start, until all its replicas have been in sync once, or
-   * took too long for anybody to wait. Else the next one would be restarted while this one lacks what was written.
+   * The reasons why the broker is not ready. In addition to the health checks, a broker is not ready after startup
+   * until all its replicas have been in sync once or the catch-up timeout has expired. Otherwise, a rolling restart
+   * would stop the next broker while this one still lacks records.
    */
   get unreadyCauses(): readonly {
     readonly reason: UnreadyReason | 'CATCHING_UP';
@@ -150,8 +158,11 @@ export class Census {
     const { causes } = this.#broker.readiness;
     if (causes.length > 0 || this.#hasCaughtUp) return causes;
     const { catchingUp } = this.#counts;
-    const behind = `${String(catchingUp)} of its replicas have not caught up since it started`;
-    const message = catchingUp > 0 ? behind : 'it has started, and looks whether its replicas have caught up';
+    const behind = `${String(catchingUp)} of the broker's replicas have not caught up since startup`;
+    const message =
+      catchingUp > 0
+        ? behind
+        : 'the broker has just started and is checking whether its replicas have caught up';
     return [{ reason: 'CATCHING_UP', message }];
   }
 
@@ -165,7 +176,7 @@ export class Census {
     return this.#hasCaughtUp ? CENSUS_PAUSE_MS : CENSUS_EARLY_PAUSE_MS;
   }
 
-  /** True when the round is over. */
+  /** Scans the next batch of partitions. Returns true if the scan is complete. */
   #turn(): boolean {
     this.#round ??= this.#count();
     for (let looks = 0; looks < CENSUS_LOOKS_MAX; looks++) {

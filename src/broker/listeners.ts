@@ -1,11 +1,11 @@
-/** Delivers a broker's internal events to the components that registered for them, in registration order. */
+/** Dispatches a broker's internal events to the registered components, in registration order. */
 
 import type { ClusterChange } from '../cluster/cluster-types.js';
 import type { GroupId } from '../raft/types.js';
 import type { ClusterEvents } from './metadata/cluster-host.js';
 import type { RaftGroup } from './multiraft/raft-group.js';
 
-/** A component that keeps state for each Raft group. */
+/** A component that stores state for each Raft group. */
 export interface RaftGroupListener {
   /** Called after the ready loop has processed the group. */
   groupAdvanced?(group: RaftGroup): void;

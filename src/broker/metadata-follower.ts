@@ -1,4 +1,7 @@
-/** What a broker does when the cluster metadata changes: keeps other replicas, moves members, forgets peers' logs. */
+/**
+ * Applies cluster metadata changes to this broker: creates and deletes replicas, drives reassignments, and resets
+ * the replication progress of replaced peers.
+ */
 
 import type { ClusterChange } from '../cluster/cluster-types.js';
 import type { ClusterState } from '../cluster/cluster-state.js';
@@ -17,7 +20,7 @@ export interface FollowerContext extends PartitionsContext, ReassignmentContext,
   readonly log: BrokerParts['log'];
   readonly table: LeaderTable;
   readonly parking: Parking;
-  /** As in BrokerOptions. */
+  /** Interval between retention checks. See `BrokerOptions.retentionCheckMs`. */
   readonly retentionCheckMs: number | undefined;
 }
 
@@ -36,7 +39,7 @@ export class MetadataFollower implements ClusterEvents {
     this.#cleaner = new LogCleaner(context, this.partitions, context.retentionCheckMs);
   }
 
-  /** Old records go from now on. */
+  /** Starts retention and the log cleaner. */
   start(): void {
     this.#retention.start();
     this.#cleaner.start();
@@ -64,12 +67,18 @@ export class MetadataFollower implements ClusterEvents {
     this.#forgetGoneGroups();
   }
 
-  /** What a broker had counts no more when its disk may be another one (B12). */
+  /**
+   * Resets the replication progress of brokers whose disk may have been replaced, because they may have lost
+   * acknowledged entries (B12).
+   */
   #mayHaveAnotherDisk(brokers: Iterable<BrokerId>): void {
     for (const id of brokers) for (const { raft } of this.#context.groups()) raft.peerReplaced(id);
   }
 
-  /** Whoever led a partition that is gone leads nothing, and what was created elsewhere is awaited no more. */
+  /**
+   * Removes deleted partitions from the leader table, and discards parked messages for Raft groups that this broker
+   * will not host.
+   */
   #forgetGoneGroups(): void {
     const { table, parking } = this.#context;
     const state = this.#context.state();

@@ -1,8 +1,9 @@
 /**
- * Enters peers in the cluster metadata that have moved and cannot do it themselves.
+ * Registers the new address of a peer that has moved and cannot reach the controller itself.
  *
- * Where several brokers move at a time, one of them may not know where the controller is, nor the controller where it
- * is. A broker that stayed hears both, and tells the controller.
+ * If several brokers change their addresses at the same time, a broker and the controller may each be unaware of
+ * the other's new address. A broker that did not move is connected to both, and reports the address to the
+ * controller.
  */
 
 import type { BrokerRegistration } from '../cluster/cluster-types.js';
@@ -15,14 +16,17 @@ import { submitCommand } from './metadata/submit.js';
 
 export class MovedPeers {
   readonly #broker: Broker;
-  /** Those of the last look. */
+  /** Peers whose address differed from the metadata at the previous check. */
   #moved: readonly BrokerId[] = [];
 
   constructor(broker: Broker) {
     this.#broker = broker;
   }
 
-  /** Enters whoever was there at the last look already: as a rule a broker enters itself within milliseconds. */
+  /**
+   * Registers the peers whose address was already outdated at the previous check. The delay gives a peer time to
+   * register itself, which normally takes milliseconds.
+   */
   async look(): Promise<void> {
     const moved = this.#broker.peers.moved();
     for (const peer of moved) if (this.#moved.includes(peer.id)) await this.#enter(peer);
@@ -32,15 +36,15 @@ export class MovedPeers {
   async #enter({ id, incarnation, address, peerAddress, rack }: BrokerRegistration): Promise<void> {
     const { table, log } = this.#broker;
     const controller = table.leaderOf(CLUSTER_GROUP)?.leader;
-    // A peer that hears the controller tells it more: its address for clients may be another one, too.
+    // A peer that can reach the controller should register itself, because its client address may have changed too.
     if (controller === undefined || controller === this.#broker.id) return;
     const command = { kind: 'registerBroker', id, incarnation, address, peerAddress, rack } as const;
     try {
       await submitCommand(this.#broker, command, LIMITS.defaultTimeoutMs);
-      log('entered a peer where it has moved to', { peer: id, peerAddress });
+      log('registered the new address of a peer', { peer: id, peerAddress });
     } catch (error) {
       if (!(error instanceof BellwetherError)) throw error;
-      log('could not enter a peer that has moved', { peer: id, reason: error.reason });
+      log('failed to register the new address of a peer', { peer: id, reason: error.reason });
     }
   }
 }

@@ -1,4 +1,4 @@
-/** What a broker does with what its peers send: the inbound side of the peer port. */
+/** Handles the requests, messages and connection events that a broker receives from its peers. */
 
 import { checkNoMembers } from './partition/group-deletion.js';
 import { type ClusterCommand, decodeCommand } from '../cluster/commands.js';
@@ -16,7 +16,7 @@ import {
 } from '../raft/types.js';
 import type { Broker } from './broker.js';
 import { cleaningOf } from './maintenance/cleaned-replicas.js';
-import { CLUSTER_GROUP, spreads } from './metadata/cluster-host.js';
+import { CLUSTER_GROUP, type EncodedCommand, spreads } from './metadata/cluster-host.js';
 import { needsRoom } from './leadership/disk-hand-over.js';
 import { LIMITS } from './base/limits.js';
 import type { PartitionHost } from './partition/partition-host.js';
@@ -32,7 +32,7 @@ import type {
   TransferRequest,
 } from './base/peer-port.js';
 
-/** Bytes of entries that one broker asks of another at a time to mend a segment, and how long that may take. */
+/** Maximum bytes of entries in one response to a peer that is repairing a segment. */
 const REPAIR_BYTES_MAX = 1_048_576;
 
 const EMPTY = new Uint8Array(0);
@@ -96,13 +96,17 @@ export class PeerHandler implements PeerEvents {
     this.#broker.liveness.confirmed(peer, sequence);
   }
 
-  /** One peer may itself be the wrong one; when most of them refuse, it is this broker. */
+  /**
+   * Handles a peer's rejection of this broker. A single peer may itself be misconfigured, so this broker normally
+   * fails only if a majority of its peers reject it.
+   */
   refusedByPeer(peer: BrokerId, { message, metadata }: BellwetherError): void {
     const { id, options, cluster, peers, log } = this.#broker;
-    log('a peer refused this broker', { peer, reason: message });
-    // The peer has moved, and another broker is where it was: that is no word of the peer.
+    log('a peer rejected this broker', { peer, reason: message });
+    // The peer has moved and a different broker now listens at its old address, so the rejection did not come from
+    // the peer.
     if (metadata['meant'] !== undefined && cluster.state.clusterId !== '') return;
-    // It may be started before it is added; nothing of the cluster is on its disk yet.
+    // A new broker, which has no cluster data yet, may be started before it is added to the cluster.
     const isNew = options.bootstrap.length === 0 && cluster.state.clusterId === '';
     if (isNew && (metadata['refusal'] === 'UNKNOWN' || metadata['refusal'] === 'REMOVED')) {
       this.#waitToBeAdded(peer, message);
@@ -110,16 +114,20 @@ export class PeerHandler implements PeerEvents {
     }
     this.#refusedBy.add(peer);
     const refusing = peers.ids.filter((each) => this.#refusedBy.has(each));
-    // One is enough to tell of another process: the others may be away, and take this one for it when it ends.
+    // One report of a duplicate process is enough. The other peers may be down, and could accept this process in
+    // place of the original after the original exits.
     const isDouble = metadata['refusal'] === 'RUNS_ELSEWHERE';
     if (isDouble || refusing.length * 2 > peers.ids.length) {
-      const who = isDouble ? `${peer} refuses this process` : `most peers refuse broker ${id}`;
+      const who = isDouble ? `${peer} rejected this process` : `a majority of peers rejected broker ${id}`;
       const text = `${who}: ${message}; ${this.#whatNext(metadata['refusal'])}`;
       this.#broker.fail(new BellwetherError('CLUSTER_MISMATCH', text, { metadata: { ...metadata } }));
     }
   }
 
-  /** Links are dialled again and again; only the log must not tell of each time. */
+  /**
+   * Logs that the broker is waiting to be added. The message is rate-limited because connection attempts repeat
+   * continuously.
+   */
   #waitToBeAdded(peer: BrokerId, reason: string): void {
     const { clock, log } = this.#broker;
     const next = `run ${this.#addCommand}`;
@@ -137,15 +145,15 @@ export class PeerHandler implements PeerEvents {
   #whatNext(refusal: string | undefined): string {
     switch (refusal) {
       case 'UNKNOWN':
-        return `run ${this.#addCommand}, and start it with --join`;
+        return `run ${this.#addCommand}, then start the broker with --join`;
       case 'REMOVED':
-        return `to have it back, run ${this.#addCommand}, and start it with --join and an empty data folder`;
+        return `to add it back, run ${this.#addCommand}, then start the broker with --join and an empty data directory`;
       case 'OTHER_DISK':
-        return `start it with its former data folder, or, when that disk is lost, run "bellwether broker replace ${this.#broker.id}" first`;
+        return `start the broker with its previous data directory or, if that disk is lost, run "bellwether broker replace ${this.#broker.id}" first`;
       case 'OLD_RELEASE':
-        return 'start it with the release that they run, or a later one';
+        return 'upgrade the broker to the release that its peers run, or to a later one';
       case 'RUNS_ELSEWHERE':
-        return 'a copy of its data folder is no broker of its own: start this one with another --id and an empty folder';
+        return 'a copy of a data directory cannot run as a separate broker: start this broker with a different --id and an empty data directory';
       default:
         return 'check --peers and --data';
     }
@@ -172,8 +180,8 @@ export class PeerHandler implements PeerEvents {
     _from: BrokerId,
     requests: readonly InGroup<VoteRequest>[],
   ): Promise<readonly InGroup<VoteReply>[]> {
-    // Nobody answers for a group that is gone; the votes of the others must not wait for it. Nor for one that is
-    // still to come, which may itself need the votes of the others: group 0 creates it.
+    // Do not wait for votes from deleted Raft groups, which never respond. Groups that are not created yet must not
+    // delay existing groups either, because creating them may depend on an election in the metadata group.
     const here = requests.filter(({ group }) => this.#isHere(group));
     const coming = requests.filter(({ group }) => !this.#isHere(group) && !this.#wasCreated(group));
     const answers = this.#broker.votes.collect(here.length > 0 ? here : coming);
@@ -182,7 +190,7 @@ export class PeerHandler implements PeerEvents {
   }
 
   campaignsOrdered(_from: BrokerId, orders: readonly InGroup<TimeoutNow>[]): void {
-    // This broker is shutting down: it refuses, so that the sender does not wait.
+    // Reject the request during shutdown, so that the sender does not wait for an election.
     if (this.#broker.drain.hasBegun) throw isStopping(this.#broker.id);
     const { space } = this.#broker.disk;
     const declined = space.isShort ? orders.filter(needsRoom) : [];
@@ -191,7 +199,7 @@ export class PeerHandler implements PeerEvents {
       if (host !== undefined) this.#broker.leadership.timeline.ordered(host, message);
       this.#broker.step(group, message);
     }
-    // Whoever ordered the others learns that their leader stays.
+    // Throw DISK_FULL so that the sender aborts the declined transfers.
     if (declined.length > 0) space.check(this.#broker.id);
   }
 
@@ -209,7 +217,7 @@ export class PeerHandler implements PeerEvents {
     const checked = checkPayload(request);
     if ('kind' in checked) {
       const host = this.#broker.cluster;
-      const command = { payload, spreads: spreads(checked) };
+      const command: EncodedCommand = { payload, spreads: spreads(checked) };
       return host.append(command, timeoutMs, () => this.#broker.clusterElsewhere());
     }
     checkNoMembers(this.#broker.groups, group, checked);
@@ -217,7 +225,10 @@ export class PeerHandler implements PeerEvents {
     return { index, result: EMPTY };
   }
 
-  /** What is damaged here too is not mended for it: the two brokers would wait for each other. */
+  /**
+   * Returns committed entries to a peer that is repairing a segment. Local corruption does not trigger a repair
+   * here, because the two brokers could deadlock waiting for each other.
+   */
   async entriesRequested(group: GroupId, from: LogIndex): Promise<readonly Entry[]> {
     this.#broker.checkServing();
     const host = this.#broker.group(group);
@@ -254,13 +265,19 @@ export class PeerHandler implements PeerEvents {
     return this.#broker.elsewhere(group, subject);
   }
 
-  /** A group that was never created here will be soon; one that was created is deleted. */
+  /**
+   * Delivers a message to its Raft group, or parks it if the group has not been created yet. Messages for deleted
+   * groups are dropped.
+   */
   #stepOrPark(group: GroupId, message: Replication | VoteRequest): void {
     if (this.#isHere(group) || this.#wasCreated(group)) this.#broker.step(group, message);
     else this.#broker.parking.park(group, message);
   }
 
-  /** Whoever speaks of a new partition has something to replicate. */
+  /**
+   * Returns whether this broker hosts the Raft group. A queued replica is created immediately, because a peer's
+   * message means that there is data to replicate.
+   */
   #isHere(group: GroupId): boolean {
     this.#broker.partitions.hurry(group);
     return this.#broker.group(group) !== undefined;
@@ -272,14 +289,14 @@ export class PeerHandler implements PeerEvents {
 }
 
 /**
- * What is appended is applied by every replica, where a payload that makes no sense is a broken invariant:
- * it must be refused here.
+ * Decodes and validates a submitted payload. An invalid payload must be rejected before it is appended, because
+ * applying it would violate an invariant on every replica.
  */
 function checkPayload({ group, kind, payload }: SubmitRequest): ClusterCommand | OffsetCommit {
   try {
     if (group === CLUSTER_GROUP && kind === ENTRY_KIND.CLUSTER_COMMAND) return decodeCommand(payload);
     if (group === CLUSTER_GROUP || kind !== ENTRY_KIND.COMMIT_OFFSETS) {
-      throw new Error(`entries of kind ${String(kind)} are not submitted to group ${String(group)}`);
+      throw new Error(`entries of kind ${String(kind)} cannot be submitted to Raft group ${String(group)}`);
     }
     return decodeOffsetCommit(payload);
   } catch (cause) {

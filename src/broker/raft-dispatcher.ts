@@ -1,4 +1,7 @@
-/** Delivers input from peers to the Raft groups, and leaves a group whose input this broker cannot process. */
+/**
+ * Delivers input from peers to the Raft groups, and takes a replica offline if this broker cannot process its
+ * input.
+ */
 
 import { ForgottenError } from '../raft/forgotten.js';
 import type { Message } from '../raft/messages.js';
@@ -91,8 +94,8 @@ export class RaftDispatcher {
     const { topic, partition } = broker.cluster.state.assignment(id) ?? CLUSTER_SUBJECT;
     this.#scheduler.leave(host);
     (broker.replica(id) ?? host).dropped();
-    const text = `in ${topic}/${String(partition)} ${found}`;
+    const text = `in ${topic}/${String(partition)}, ${found}`;
     broker.readiness.leftGroup(reason, text);
-    broker.log(`${text}: this broker takes no part there ${next}`, {}, 'warn');
+    broker.log(`${text}; the replica on this broker is offline ${next}`, {}, 'warn');
   }
 }

@@ -1,7 +1,7 @@
 /**
- * What concerns all groups of a broker at once: a link to a peer that comes up or breaks, and a disk that does not
- * answer. There may be thousands of groups, so they are told a few at a time, those in use first. Each hears of every
- * event, in order, and before it takes a message or a request.
+ * Delivers broker-wide events to all Raft groups: a link going up or down, and a stalled disk. A broker can have
+ * thousands of groups, so delivery is throttled and active groups go first. Each group receives every event in
+ * order, and before it handles its next message or request.
  */
 
 import type { BrokerId, GroupId } from '../raft/types.js';
@@ -16,13 +16,19 @@ import type { Leadership } from './leadership/leadership.js';
 import { LIMITS } from './base/limits.js';
 import type { Liveness, SuspicionCause } from './peers/liveness.js';
 import type { Outbox } from './multiraft/outbox.js';
-import { PacedGroups } from './multiraft/paced-groups.js';
+import { type Pace, PacedGroups, type PacedGroupsContext } from './multiraft/paced-groups.js';
 import type { Scheduler } from './multiraft/scheduler.js';
 import type { Workload } from './base/workload.js';
 
-/** The same for idle ones that hear of a lost broker while others are in use: about a thousand a second. */
-const IDLE_GROUPS_PACE = { atOnceMax: 0, unsettledMax: 40, lookMs: 40, takeMs: 50, isGentle: true };
-/** A group is in use for this long after it was written to, and while a client waits for it. */
+/**
+ * Throttle for notifying idle Raft groups of a failed peer while other groups are active: about 1,000 groups per
+ * second.
+ */
+const IDLE_GROUPS_PACE: Pace = { atOnceMax: 0, unsettledMax: 40, lookMs: 40, takeMs: 50, isGentle: true };
+/**
+ * Time after its last write for which a Raft group counts as active. A group is also active while a client is
+ * waiting for its leader.
+ */
 const IN_USE_MS = 60_000;
 
 export interface GroupEventsContext {
@@ -36,13 +42,13 @@ export interface GroupEventsContext {
   readonly scheduler: Scheduler;
   readonly workload: Workload;
   readonly log: BrokerParts['log'];
-  /** Runs it; a broken invariant ends the broker. */
+  /** Runs a function and fails the broker if it throws. */
   guarded(act: () => void): void;
 }
 
 type Act = (group: RaftGroup, nowMs: number) => void;
 
-/** An event is garbage once all groups have heard of it. */
+/** A node in the linked list of events. It is garbage-collected after all Raft groups have received it. */
 interface GroupEvent {
   readonly act: Act;
   next: GroupEvent | undefined;
@@ -50,7 +56,7 @@ interface GroupEvent {
 
 export class RaftGroupEvents {
   readonly #context: GroupEventsContext;
-  /** The oldest event that each group has not heard of. */
+  /** The oldest undelivered event of each Raft group. */
   readonly #untold = new Map<GroupId, GroupEvent>();
   #newest: GroupEvent | undefined;
   readonly #urgent: PacedGroups;
@@ -59,7 +65,12 @@ export class RaftGroupEvents {
   constructor(context: GroupEventsContext) {
     this.#context = context;
     const { clock, workload } = context;
-    const paced = { clock, workload, look: (id: GroupId) => this.#tellInTurn(id), isSettled: () => true };
+    const paced: PacedGroupsContext = {
+      clock,
+      workload,
+      look: (id: GroupId) => this.#tellInTurn(id),
+      isSettled: () => true,
+    };
     this.#urgent = new PacedGroups(paced);
     this.#idle = new PacedGroups({ ...paced, pace: IDLE_GROUPS_PACE });
   }
@@ -73,10 +84,12 @@ export class RaftGroupEvents {
     this.#eachGroup(({ raft }, nowMs) => raft.peerUp(nowMs, peer));
   }
 
-  /** The link was never down, yet what was sent on it may be lost. */
+  /**
+   * Handles a stream that reconnected while the link stayed up. Messages sent on the old stream may have been lost.
+   */
   linkRenewed(peer: BrokerId): void {
     const { outbox, announcer, log } = this.#context;
-    log('the connection to a peer was renewed', { peer });
+    log('reconnected to a peer', { peer });
     outbox.announce(peer, announcer.announcements);
     this.#eachGroup(({ raft }, nowMs) => raft.peerRenewed(nowMs, peer));
   }
@@ -92,13 +105,13 @@ export class RaftGroupEvents {
     }, 'slowly');
   }
 
-  /** Others must lead what this broker cannot write. */
+  /** Resigns all leaderships, so that brokers with a working disk can take over. */
   diskStalled(pendingMs: number): void {
-    this.#context.log('the disk does not answer', { pendingMs });
+    this.#context.log('the disk has stalled', { pendingMs });
     this.#eachGroup(({ raft }, nowMs) => raft.stepDown(nowMs, 'DISK_STALLED'));
   }
 
-  /** Tells a group now what it has not heard yet: somebody needs it. */
+  /** Delivers a Raft group's pending events immediately. */
   tell(id: GroupId): void {
     const oldest = this.#untold.get(id);
     if (oldest === undefined) return;
@@ -113,16 +126,21 @@ export class RaftGroupEvents {
         event.act(group, clock.monotonicMs());
       }
     });
-    // A follower that goes on trusting its leader has nothing to do: of thousands most are that.
+    // Do not wake a follower that still trusts its leader. It has no work to do, and most groups are in that state.
     if (!followed || raft.deadlineMs !== Infinity) group.wake();
   }
 
-  /** The group is dropped. One that is made in its place knows the links as they are. */
+  /** Discards the pending events of a deleted Raft group. A recreated group starts with the current link states. */
   forget(id: GroupId): void {
     this.#untold.delete(id);
   }
 
-  /** @param idlePace How idle groups are told while clients use others, which their elections would hold up. */
+  /**
+   * Queues an event for all Raft groups.
+   *
+   * @param idleRate Delivery rate for idle groups while other groups have clients. Use 'slowly' if the idle groups'
+   * elections would delay those clients.
+   */
   #eachGroup(act: Act, idlePace: 'quickly' | 'slowly' = 'quickly'): void {
     const { scheduler, table, clock } = this.#context;
     const event: GroupEvent = { act, next: undefined };
@@ -149,7 +167,7 @@ export class RaftGroupEvents {
     this.tell(id);
     const raft = this.#context.scheduler.groups.get(id)?.raft;
     const nowMs = this.#context.clock.monotonicMs();
-    // An election that is due at once must not wait for the loop to come round to the timers.
+    // Start an election that is already due now, instead of waiting for the scheduler's timer.
     if (raft !== undefined && raft.deadlineMs <= nowMs) this.#context.guarded(() => raft.tick(nowMs));
   }
 }

@@ -1,4 +1,4 @@
-/** Enters this broker in the cluster metadata, and keeps what that says of it true. */
+/** Registers this broker in the cluster metadata and keeps its registration up to date. */
 
 import type { Broker } from './broker.js';
 import { encodeCommand, type RegisterBroker } from '../cluster/commands.js';
@@ -10,16 +10,19 @@ import { MovedPeers } from './moved-peers.js';
 import { asDefect } from './base/errors.js';
 import { submitCommand } from './metadata/submit.js';
 
-/** How long a broker that registers waits to hear of a controller before it asks its peers, who may not hear it. */
+/**
+ * Time that a registering broker waits for a controller announcement before it sends its registration directly to
+ * its peers.
+ */
 const CONTROLLER_WAIT_MS = 1_000;
 
 /**
- * Resolves with true once the broker stands in the metadata with its present address and disk, with
- * false when it was stopped or has failed before.
+ * Registers the broker. Resolves with true when the metadata contains its current addresses and incarnation, or
+ * with false if the broker stops or fails first.
  *
- * What the own disk knows of the metadata is enough to serve, also without a quorum. It may be out of date:
- * the controller is told at each start, so that a broker whose disk was declared lost while it was down
- * finds out, and joins again or ends.
+ * A matching registration in the locally stored metadata is enough to start serving, even without a quorum. That
+ * metadata may be stale, so the broker also registers with the controller on every start. A broker whose disk was
+ * declared lost while it was down then either rejoins or exits.
  */
 export async function register(broker: Broker): Promise<boolean> {
   const entered = enter(broker);
@@ -27,7 +30,7 @@ export async function register(broker: Broker): Promise<boolean> {
     () => stayEntered(broker),
     () => undefined,
   );
-  // What the disk knows to be committed is applied in the first pass.
+  // Wait for the first ready loop pass, which applies the committed metadata that is stored on disk.
   await new Promise<void>((resolve) => {
     broker.clock.defer(resolve);
   });
@@ -44,7 +47,7 @@ function standsInMetadata(broker: Broker): boolean {
   return cluster.state.clusterId !== '' && isKnown && !isMisplaced(broker);
 }
 
-/** The metadata has this broker with its disk, but elsewhere. */
+/** Returns whether the broker is registered with its current incarnation but with a different address or rack. */
 function isMisplaced({ id, options, peerAddress, cluster }: Broker): boolean {
   const { incarnation, address, rack } = options;
   const known = cluster.state.brokers.get(id);
@@ -53,22 +56,25 @@ function isMisplaced({ id, options, peerAddress, cluster }: Broker): boolean {
 }
 
 /**
- * A disk may be declared lost while its broker runs: cut off, or by a command that was under way for long. All
- * groups let the broker go then, and nobody tells it, as a member that was removed hears no more of its group.
- * It sees a controller at work that does not lead it, and tells the controller of itself as at a start.
+ * Registers the broker again whenever its registration becomes invalid while it is running.
  *
- * It does so too when a peer that entered it was late, and has taken what it said itself back.
+ * A running broker's disk can be declared lost, for example during a network partition or by a delayed command. All
+ * Raft groups then remove the broker without notifying it, because a removed member receives no more messages. The
+ * broker detects this when a controller is announced but does not replicate to it.
+ *
+ * The broker also registers again if a peer's delayed registration on its behalf has overwritten its own.
  */
 async function stayEntered(broker: Broker): Promise<void> {
   let wasWrong = false;
   const moved = new MovedPeers(broker);
   while (broker.isServing) {
     await pause(broker, LIMITS.rejoinRetryMs);
-    // Twice: between the announcement of a new controller and its first append that is so for a moment.
+    // Require two consecutive failed checks. The condition also holds briefly between a new controller's
+    // announcement and its first append.
     const isWrong = isLeftOut(broker) || isMisplaced(broker);
     if (isWrong && wasWrong) {
       broker.log(
-        'the controller does not lead this broker, or has it elsewhere; registering again',
+        'the controller is not replicating to this broker or has an outdated address for it; registering again',
         {},
         'warn',
       );
@@ -93,8 +99,8 @@ function pause({ clock }: Broker, ms: number): Promise<void> {
 }
 
 /**
- * Tries for as long as the broker runs. When the cluster knows it with another disk it fails the
- * broker: a disk that was wiped must not vote as the old one (KIP-853).
+ * Registers with the controller, retrying for as long as the broker runs. Fails the broker if it is registered with
+ * a different incarnation, because a wiped disk must not vote in place of the old one (KIP-853).
  */
 async function enter(broker: Broker): Promise<boolean> {
   const { id, options, peerAddress } = broker;
@@ -109,7 +115,8 @@ async function enter(broker: Broker): Promise<boolean> {
         await enterUnheard(broker, command);
       }
       await submitCommand(broker, command, LIMITS.defaultTimeoutMs);
-      // Its disk was declared lost, and it has it: once all groups have let it go it may join again.
+      // Status REPLACING means that this disk was declared lost. The broker may rejoin after all Raft groups have
+      // removed it.
       if (broker.cluster.state.brokers.get(id)?.status !== 'REPLACING') return true;
       retryMs = LIMITS.rejoinRetryMs;
     } catch (error) {
@@ -118,24 +125,29 @@ async function enter(broker: Broker): Promise<boolean> {
         broker.fail(error);
         return false;
       }
-      broker.log('could not register yet', { reason: error.reason, error: error.message });
+      broker.log('failed to register with the controller; retrying', {
+        reason: error.reason,
+        error: error.message,
+      });
     }
     await pause(broker, retryMs);
   }
   return false;
 }
 
-/** Told with each attempt, of which there is one in some seconds. */
+/** Logs the peers that are unreachable. Called on each registration attempt, which happens every few seconds. */
 function sayWaiting(broker: Broker): void {
   const missing = broker.peers.ids.filter((peer) => !broker.isAlive(peer));
   if (missing.length > 0) broker.log(`waiting for ${missing.join(', ')}`, {}, 'info');
 }
 
 /**
- * A controller of the first release looks for this broker only where the metadata has it. It takes the command all
- * the same, and then finds this broker. Who is the controller is not known, so everybody is asked who can be reached.
+ * Sends the registration directly to peers when the controller is unknown. A controller that runs the first release
+ * connects only to a broker's registered address, but it accepts this command and can then connect to the new
+ * address.
  *
- * Not so whoever has heard this broker: that would be the word of another process, which has the place of this one.
+ * Peers that have already acknowledged a heartbeat are skipped, because sending to them could displace another
+ * process that has taken over this broker's ID.
  */
 async function enterUnheard(broker: Broker, command: RegisterBroker): Promise<void> {
   const { peers, liveness, transport } = broker;
@@ -144,7 +156,7 @@ async function enterUnheard(broker: Broker, command: RegisterBroker): Promise<vo
   const asked = peers.ids
     .filter((peer) => liveness.lastConfirmedMs(peer) === undefined)
     .map((peer) => transport.submit(peer, request, CONTROLLER_WAIT_MS));
-  // What becomes of those that are not the controller is no news.
+  // Ignore errors, which are expected from every peer that is not the controller.
   const answer = await Promise.any(asked).catch(() => undefined);
   if (answer !== undefined) checkResult(answer.result);
 }

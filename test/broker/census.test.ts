@@ -85,7 +85,7 @@ describe('a broker that has started', () => {
     census.start();
     await cluster.run(5_000);
     expect(census.unreadyCauses).toEqual([
-      { reason: 'CATCHING_UP', message: '1 of its replicas have not caught up since it started' },
+      { reason: 'CATCHING_UP', message: "1 of the broker's replicas have not caught up since startup" },
     ]);
     await cluster.run(6_000);
     expect(census.unreadyCauses).toEqual([]);

@@ -34,7 +34,7 @@ function appendOf(from: BrokerId, to: BrokerId, last: number, laterTerms: number
 
 describe('a broker that has what others have forgotten', () => {
   it.each([
-    ['that leads without committed records', 1, /leads without the entries from 2 on.*\(I7\)/],
+    ['that leads without committed records', 1, /is missing committed entries from index 2;.*\(I7\)/],
     ['that was elected in a term that has a leader', 0, /were elected in term \d+ \(I3\)/],
   ])('leaves a leader %s alone, and keeps its records', async (_what, laterTerms, text) => {
     const leader = await cluster.elected('orders');

@@ -1,5 +1,5 @@
 /** A partition of a compacted topic on a disk in memory, with what was ever written to it. */
-import { CleaningPass } from '../../src/broker/maintenance/cleaning-pass.js';
+import { CleaningPass, type CleaningTools } from '../../src/broker/maintenance/cleaning-pass.js';
 import { cleaningPlan } from '../../src/broker/maintenance/cleaning-plan.js';
 import { readBatches } from '../../src/broker/partition/read-batches.js';
 import { Repairs } from '../../src/broker/maintenance/repairs.js';
@@ -146,7 +146,13 @@ export class KeyedPartition {
     const { log, partition } = this;
     const plan = cleaningPlan(log.stored?.segments ?? [], log.storedLastIndex, COMPACTED, Date.now());
     if (plan === undefined) return;
-    const tools = { decompress, compress, wallMs: () => Date.now(), rest: settle, room: settle };
+    const tools: CleaningTools = {
+      decompress,
+      compress,
+      wallMs: () => Date.now(),
+      rest: settle,
+      room: settle,
+    };
     const host = { log: partition, group: { log, isDropped: false } };
     await new CleaningPass(host, COMPACTED, asLogIndex(deletedTo), tools, keysMax).run(plan);
   }

@@ -72,7 +72,7 @@ describe('a broker whose peers refuse it', () => {
     expect(fatal.map(({ reason, message }) => [reason, message])).toEqual([
       [
         'CLUSTER_MISMATCH',
-        'most peers refuse broker n1: broker n1 was removed from the cluster; to have it back, run "bellwether broker add n1=n1:2", and start it with --join and an empty data folder',
+        'a majority of peers rejected broker n1: broker n1 was removed from the cluster; to add it back, run "bellwether broker add n1=n1:2", then start the broker with --join and an empty data directory',
       ],
     ]);
   });
@@ -108,9 +108,12 @@ describe('a broker whose peers refuse it', () => {
   it('ends when it joins with an empty disk in place of one that was not declared lost', async () => {
     broker.stop();
     await start([]);
-    handler.refusedByPeer('n2', refusal('OTHER_DISK', 'broker n1 came back with another disk'));
+    handler.refusedByPeer(
+      'n2',
+      refusal('OTHER_DISK', 'broker n1 was restarted with a different data directory'),
+    );
     expect(fatal.map(({ message }) => message)).toEqual([
-      'most peers refuse broker n1: broker n1 came back with another disk; start it with its former data folder, or, when that disk is lost, run "bellwether broker replace n1" first',
+      'a majority of peers rejected broker n1: broker n1 was restarted with a different data directory; start the broker with its previous data directory or, if that disk is lost, run "bellwether broker replace n1" first',
     ]);
   });
 

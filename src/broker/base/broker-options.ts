@@ -1,4 +1,4 @@
-/** What a broker is made of: its identity, and the adapters that it works through. */
+/** A broker's configuration and the adapters (clock, journal, transport) that it depends on. */
 
 import type { SnapshotSpacing } from '../../cluster/cluster-log.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
@@ -14,49 +14,63 @@ import type { Raft } from '../../raft/raft.js';
 export interface BrokerOptions extends FeatureLevelOptions {
   readonly id: BrokerId;
   /**
-   * The brokers that the cluster was begun with, the voters that group 0 was made with; the order is the
-   * preference of its leader. Empty for a broker that joins an existing cluster.
+   * IDs of the cluster's initial brokers, which are the initial voters of the metadata group, in order of leader
+   * preference. Empty for a broker that joins an existing cluster.
    */
   readonly bootstrap: readonly BrokerId[];
-  /** HOST:PORT for the other brokers, as far as this one was told; its own entry is what others are told. */
+  /**
+   * Configured inter-broker addresses (HOST:PORT) by broker ID. This broker's own entry is the address that it
+   * advertises to peers.
+   */
   readonly peerAddresses: ReadonlyMap<BrokerId, string>;
-  /** HOST:PORT at which this broker listens for the others: what they are told when it has no entry above. */
+  /**
+   * Address (HOST:PORT) of the inter-broker listener. It is advertised if `peerAddresses` has no entry for this
+   * broker.
+   */
   readonly peerAddress: string;
   readonly incarnation: string;
-  /** HOST:PORT for clients. */
+  /** Advertised address (HOST:PORT) for gRPC clients. */
   readonly address: string;
-  /** HOST:PORT for Kafka's clients; left out where this broker does not listen for them. */
+  /** Advertised address (HOST:PORT) for Kafka clients. Undefined if the broker has no Kafka listener. */
   readonly kafkaAddress?: string | undefined;
-  /** Left out where it does not listen for clients outside of its network. */
+  /**
+   * Advertised addresses for clients outside the brokers' network. Undefined if the broker has no external
+   * listener.
+   */
   readonly outside?: OutsideAddresses | undefined;
-  /** Partitions of a topic that is created without a number; 1 where it is left out. */
+  /** Partition count for topics that are created without one. Defaults to 1. */
   readonly defaultPartitions?: number | undefined;
   readonly rack: string;
-  /** Users who may do everything. Rights hold where there are some; where it is left out everybody may do everything. */
+  /** Super users, who have all permissions. Authorization is enabled only if at least one is configured. */
   readonly admins?: readonly string[] | undefined;
   readonly tuning?: Partial<RaftTuning>;
-  /** Whether preferred leaders get back what they should lead, and when; on, after 60 s, where it is left out. */
+  /** Leader balancing settings. By default, leader balancing is enabled with a cool-down of 60 s. */
   readonly leaderBalance?: LeaderBalance | undefined;
-  /** Pause between two passes of retention over all partitions; 60 s where it is left out. */
+  /** Interval between retention checks of all partitions. Defaults to 60 s. */
   readonly retentionCheckMs?: number | undefined;
-  /** From the beginning of one scrub of all segments to that of the next; a day where it is left out. */
+  /** Interval between the starts of consecutive scrubs of all segments. Defaults to one day. */
   readonly scrubPauseMs?: number | undefined;
-  /** Bytes of the disk that are not for records; 256 MiB where it is left out. */
+  /** Disk space that is reserved and cannot be used for records. Defaults to 256 MiB. */
   readonly diskReserveBytes?: number | undefined;
-  /** What its operator should see to, at the time that it is asked; nothing where it is left out. */
+  /** Returns the current warnings for the operator. By default there are none. */
   readonly warnings?: (() => readonly string[]) | undefined;
-  /** When the first of its certificates ends, in milliseconds since 1970; undefined without TLS. */
+  /**
+   * Returns the earliest expiry time of the broker's certificates, in milliseconds since the Unix epoch, or
+   * undefined without TLS.
+   */
   readonly certificatesEndMs?: (() => number | undefined) | undefined;
 }
 
 /**
- * What the compressed records of a batch come to. Resolves with undefined where the codec is not at hand.
+ * Decompresses the records of a batch. Resolves with undefined if the codec is not available.
  *
  * @throws BellwetherError CORRUPT_RECORD_BATCH, RECORD_BATCH_TOO_LARGE
  */
 export type Decompress = (records: Uint8Array, compression: number) => Promise<Uint8Array | undefined>;
 
-/** Compresses the records of a batch; `compression` as the attributes of a batch have it. */
+/**
+ * Compresses the records of a batch. The returned `compression` is the codec ID to store in the batch attributes.
+ */
 export type Compress = (
   records: Uint8Array,
 ) => Promise<{ readonly records: Uint8Array; readonly compression: number }>;
@@ -64,49 +78,63 @@ export type Compress = (
 export interface BrokerParts {
   readonly clock: Clock;
   readonly journal: Journal;
-  /** Bytes that may still be written to the journal's disk; where it is left out, only a failed write tells. */
+  /**
+   * Returns the free space on the journal's disk. If omitted, the broker detects a full disk only when a write
+   * fails.
+   */
   readonly freeBytes?: (() => Promise<number>) | undefined;
   readonly recovered: ReadonlyMap<GroupId, RecoveredGroup>;
   readonly transport: PeerTransport;
-  /** Where it is left out, the broker sees no compressed records. */
+  /** Decompressor for record batches. If omitted, the broker cannot inspect compressed records. */
   readonly decompress?: Decompress | undefined;
-  /** Where it is left out, the rest of a compressed batch of which records are cleaned away is not compressed. */
+  /**
+   * Compressor for the log cleaner. If omitted, a compressed batch that loses records in log compaction is
+   * rewritten uncompressed.
+   */
   readonly compress?: Compress | undefined;
-  /** Level `warn` is for what the operator should see; else `debug`. */
+  /**
+   * Writes a log message. The level defaults to `debug`; use `warn` for conditions that need the operator's
+   * attention.
+   */
   readonly log: (
     message: string,
     facts?: Readonly<Record<string, unknown>>,
     level?: 'debug' | 'info' | 'warn',
   ) => void;
-  /** Where it counts what it does; its own where it is left out. */
+  /** Metrics that the broker updates. Defaults to a new instance. */
   readonly metrics?: BrokerMetrics | undefined;
-  /** The broker cannot go on; the error says why. Called once. */
+  /** Called once, with the cause, when the broker hits a fatal error. */
   readonly onFatal: (error: BellwetherError) => void;
-  /** Whether the broker can take part in commits from now on; see readiness.ts. It begins with "no". */
+  /** Called when the broker's readiness changes (see readiness.ts). A broker is initially not ready. */
   readonly onServing?: ((serving: boolean) => void) | undefined;
-  /** How often group 0 takes a snapshot; as in cluster-log.ts where it is left out. */
+  /** Snapshot frequency of the metadata group. The default is defined in cluster-log.ts. */
   readonly snapshotSpacing?: SnapshotSpacing | undefined;
-  /** Notes in the data folder which feature level is in force; see `DataDirectory.raiseFormat`. */
+  /** Records the active feature level in the data directory. See `DataDirectory.raiseFormat`. */
   readonly raiseFormat?: ((level: number) => Promise<void>) | undefined;
-  /** Makes the core of each group; the production core where it is left out. */
+  /** Factory for the Raft core of each Raft group. Defaults to the production implementation. */
   readonly newRaft?: RaftFactory | undefined;
 }
 
 export interface LeaderBalance {
-  /** False: leaders stay where they are until somebody moves them. */
+  /** Whether leadership is automatically transferred back to preferred leaders. */
   readonly on: boolean;
-  /** A broker that came back, or lost what it should lead, is left alone for this long; so is a new leader. */
+  /**
+   * Delay before leadership moves back to a broker that has reconnected or has stepped down as a preferred leader.
+   * The delay also applies after each leader change.
+   */
   readonly coolDownMs: number;
 }
 
 export interface FeatureLevelOptions {
-  /** Highest level that this broker says it knows; that of its release where it is left out. */
+  /** Highest feature level that this broker advertises. Defaults to the highest level that its release supports. */
   readonly featureLevel?: number | undefined;
-  /** How long every broker must have known a level before it is put in force; 10 minutes where it is left out. */
+  /**
+   * Time for which all brokers must have supported a feature level before it is activated. Defaults to 10 minutes.
+   */
   readonly featureLevelDelayMs?: number | undefined;
-  /** Release that this broker runs. */
+  /** Release version of this broker. */
   readonly version: string;
 }
 
-/** Makes a core, as its constructor does. */
+/** Creates a Raft core from the arguments of the `Raft` constructor. */
 export type RaftFactory = (...parts: ConstructorParameters<typeof Raft>) => Raft;

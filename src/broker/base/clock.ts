@@ -1,25 +1,30 @@
-/** Time and chance as the broker sees them: a port, so that the simulator can be the clock and the dice. */
+/** The broker's source of time and randomness. The simulator replaces it with a deterministic implementation. */
 
 import { randomUUID } from 'node:crypto';
 
 export interface Clock {
-  /** Milliseconds of a clock that never goes back. */
+  /** Returns the time of a monotonic clock, in milliseconds. */
   monotonicMs(): number;
-  /** Milliseconds since the Unix epoch, for people and records only. */
+  /**
+   * Returns the wall-clock time in milliseconds since the Unix epoch. Use it only for display and record
+   * timestamps.
+   */
   wallMs(): number;
-  /** Uniform in [0, 1). */
+  /** Returns a uniformly distributed random number in [0, 1). */
   random(): number;
-  /** A UUID that nobody else draws, in lower case. */
+  /** Returns a random UUID in lower case. */
   newUuid(): string;
-  /** Calls back once, `delayMs` from now. The returned function cancels. */
+  /** Runs the callback once after `delayMs`. Returns a function that cancels the timer. */
   schedule(delayMs: number, callback: () => void): () => void;
-  /** Calls back after the input that is at hand has been taken in. */
+  /** Runs the callback after pending I/O events have been processed, like `setImmediate`. */
   defer(callback: () => void): void;
-  /** Calls back after what runs now and the promises that it settles, and before any other input. */
+  /**
+   * Runs the callback after the current operation and the promises that it settles, before any further I/O event.
+   */
   soon(callback: () => void): void;
 }
 
-/** The clock of this process. Its timers do not keep the process alive. */
+/** The system clock. Its timers do not keep the process alive. */
 export const systemClock: Clock = {
   monotonicMs: () => performance.now(),
   wallMs: () => Date.now(),

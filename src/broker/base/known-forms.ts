@@ -1,8 +1,10 @@
 /**
- * Whether this release knows the form of what stands on a disk or comes from another broker. Pure.
+ * Pure functions that check whether this release supports the format of data that is read from disk or received
+ * from a peer.
  *
- * Asked before anything acts on it: of a later form nobody can tell what it means, so it is neither applied nor cut.
- * Told is the first thing that is not known; bytes that no release can have written are the matter of the decoders.
+ * The checks run before the data is used. Data in a newer format cannot be interpreted, so it is neither applied
+ * nor truncated. Each check returns the first unsupported format that it finds. Detecting malformed data is left to
+ * the decoders.
  */
 
 import { unknownClusterSnapshot } from '../../cluster/cluster-snapshot.js';
@@ -26,7 +28,10 @@ import type { FormCheck } from '../../storage/format/form-check.js';
 const CLUSTER_GROUP = asGroupId(0);
 const KINDS = Object.values(ENTRY_KIND).join(', ');
 
-/** Of an entry of any group's log. Cheap for record batches: a start asks it for each one in the journal. */
+/**
+ * Returns the unsupported format of a log entry, if any. The check must stay cheap for record batches, because it
+ * runs at startup for every batch in the journal.
+ */
 export function unknownForm(kind: number, payload: Uint8Array): UnknownForm | undefined {
   switch (kind) {
     case ENTRY_KIND.RECORD_BATCH:
@@ -36,19 +41,19 @@ export function unknownForm(kind: number, payload: Uint8Array): UnknownForm | un
     case ENTRY_KIND.COMMIT_OFFSETS:
       if (payload[0] === OFFSET_COMMIT_VERSION) return undefined;
       if (payload[0] === OFFSET_DELETION_VERSION) return undefined;
-      return unknownVersion('a committed offset', payload[0], NOTED_COMMIT_VERSION);
+      return unknownVersion('an offset commit', payload[0], NOTED_COMMIT_VERSION);
     case ENTRY_KIND.CLUSTER_COMMAND:
       return unknownCommand(payload);
     case ENTRY_KIND.MEMBERSHIP:
       return unknownMembership(payload);
     case ENTRY_KIND.DELETE_RECORDS:
-      return unknownVersion('a deletion of records', payload[0], DELETE_RECORDS_VERSION);
+      return unknownVersion('a delete-records command', payload[0], DELETE_RECORDS_VERSION);
     default:
-      return { what: 'an entry', found: `kind ${kind}`, known: `kinds ${KINDS}` };
+      return { what: 'a log entry', found: `kind ${kind}`, known: `kinds ${KINDS}` };
   }
 }
 
-/** Of what a leader sends: the first of its entries that this release does not know. */
+/** Returns the first unsupported format among the entries of an append message, if any. */
 export function unknownFormIn(message: Message): UnknownForm | undefined {
   if (message.kind !== 'append') return undefined;
   for (const { kind, payload } of message.entries) {
@@ -58,41 +63,47 @@ export function unknownFormIn(message: Message): UnknownForm | undefined {
   return undefined;
 }
 
-/** Of the data of a snapshot: what the group's state machine had come to. */
+/** Returns the unsupported format of a state machine snapshot, if any. */
 export function unknownSnapshot(group: GroupId, data: Uint8Array): UnknownForm | undefined {
   return group === CLUSTER_GROUP ? unknownClusterSnapshot(data) : unknownPartitionSnapshot(data);
 }
 
-/** Of what a state machine leaves in a checkpoint for a restart of its own broker. Only partitions do. */
+/**
+ * Returns the unsupported format of the state machine state in a local checkpoint, if any. Only partitions store
+ * such state.
+ */
 export function unknownMachineState(data: Uint8Array): UnknownForm | undefined {
   return unknownPartitionCheckpoint(data);
 }
 
-/** Thrown where a snapshot that a leader has sent turns out to be of a later form. */
+/** Thrown when a snapshot received from the leader has a format that this release does not support. */
 export class UnknownFormError extends Error {
   readonly form: UnknownForm;
 
   constructor(form: UnknownForm) {
-    super(`${form.what} has ${form.found}; this release knows ${form.known}`);
+    super(`${form.what} has ${form.found}, but this release supports ${form.known}`);
     this.name = 'UnknownFormError';
     this.form = form;
   }
 }
 
-/** @throws UnknownFormError for one that this release does not know. */
+/** @throws UnsupportedFormatError if this release does not support the snapshot's format. */
 export function checkSnapshotForm(group: GroupId, data: Uint8Array): void {
   const unknown = unknownSnapshot(group, data);
   if (unknown !== undefined) throw new UnknownFormError(unknown);
 }
 
-/** For the journal, which looks at all that it holds before a broker starts on it. */
+/** The format checks that the journal runs on all stored data during recovery. */
 export const KNOWN_FORMS: FormCheck = {
   entry: unknownForm,
   snapshot: unknownSnapshot,
   machineState: unknownMachineState,
 };
 
-/** A batch that is shorter than its header is of no version. */
+/**
+ * Returns the unsupported magic byte or attributes of a record batch, if any. A batch that is shorter than its
+ * header is malformed, so it is not reported here.
+ */
 function unknownBatch(batch: Uint8Array): UnknownForm | undefined {
   if (batch.length < BATCH_HEADER_BYTES) return undefined;
   const magic = batch[BATCH_FIELD.MAGIC] ?? 0;
@@ -104,6 +115,6 @@ function unknownBatch(batch: Uint8Array): UnknownForm | undefined {
   return {
     what: 'a record batch',
     found: `attributes ${attributes}`,
-    known: 'the codecs of Kafka',
+    known: 'only the Kafka compression codecs',
   };
 }

@@ -1,7 +1,7 @@
 /**
- * Who leads which group, as the leaders themselves announced it. Newer term wins; so every broker
- * answers for every partition from memory. A leader announces itself once it has committed in its term,
- * so an entry here is never a mere candidate.
+ * Caches the leader of each Raft group from leader announcements, so that every broker can serve leader lookups for
+ * every partition from memory. The announcement with the highest term wins. A leader announces itself only after it
+ * has committed an entry in its term, so the table never contains a candidate.
  */
 
 import type { LeadershipReport } from '../../cluster/leadership-change.js';
@@ -9,14 +9,14 @@ import type { BrokerId, GroupId, Term } from '../../raft/types.js';
 import type { Clock } from './clock.js';
 import type { LeaderAnnouncement } from './peer-port.js';
 
-/** A leader that has committed in its term. */
+/** A leader that has committed an entry in its term. */
 export interface KnownLeader {
   readonly leader: BrokerId;
   readonly term: Term;
   readonly inSyncReplicas: readonly BrokerId[];
-  /** Milliseconds since the Unix epoch, by the leader's clock. */
+  /** Time at which the leadership started, in milliseconds since the Unix epoch on the leader's clock. */
   readonly leaderSinceMs: number;
-  /** How it came to lead; only while that is news. */
+  /** Cause and timings of the leader change. Only the first announcement of a term includes them. */
   readonly report: LeadershipReport | undefined;
 }
 
@@ -25,7 +25,7 @@ interface PastLeader {
   readonly term: Term;
 }
 
-/** What is known of a group: the newest announcement, who led last, and who led before that one. */
+/** The latest announcement for a Raft group, with the group's two most recent leaders. */
 interface Known extends LeaderAnnouncement {
   readonly last: PastLeader | undefined;
   readonly previous: PastLeader | undefined;
@@ -38,18 +38,18 @@ export class LeaderTable {
   readonly #known = new Map<GroupId, Known>();
   readonly #watchers = new Map<GroupId, Set<() => void>>();
 
-  /** @param onAwaited Told of a group without a leader that somebody begins to wait for. */
+  /** @param onAwaited Called when a watcher is registered for a Raft group that has no leader. */
   constructor(clock: Clock, isAlive: (broker: BrokerId) => boolean, onAwaited?: (group: GroupId) => void) {
     this.#onAwaited = onAwaited;
     this.#clock = clock;
     this.#isAlive = isAlive;
   }
 
-  /** Takes an announcement in; one of an older term changes nothing. */
+  /** Applies a leader announcement. Announcements from older terms are ignored. */
   learn(announcement: LeaderAnnouncement): void {
     const known = this.#known.get(announcement.group);
     if (known !== undefined && announcement.term < known.term) return;
-    // Within a term only the leader speaks: first of itself, last of its stepping down.
+    // A step-down is the leader's final announcement in a term, so any later announcement for that term is stale.
     if (known?.term === announcement.term && known.leader === undefined) return;
     const { leader, term } = announcement;
     const last = known?.last;
@@ -66,18 +66,18 @@ export class LeaderTable {
     this.#known.delete(group);
   }
 
-  /** Forgets every group of which `isGone` is true. */
+  /** Removes the entries of all Raft groups for which `isGone` returns true. */
   forgetAll(isGone: (group: GroupId) => boolean): void {
     for (const group of this.#known.keys()) if (isGone(group)) this.forget(group);
   }
 
-  /** As `leaderOf`, its name alone. */
+  /** Returns the broker ID of the group's leader, or undefined if the leader is unknown or unreachable. */
   leaderIdOf(group: GroupId): BrokerId | undefined {
     const leader = this.#known.get(group)?.leader;
     return leader !== undefined && this.#isAlive(leader) ? leader : undefined;
   }
 
-  /** The leader of `group`; undefined while none is known or its broker is not heard from. */
+  /** Returns the group's leader, or undefined if the leader is unknown or unreachable. */
   leaderOf(group: GroupId): KnownLeader | undefined {
     const known = this.#known.get(group);
     if (known?.leader === undefined || !this.#isAlive(known.leader)) return undefined;
@@ -85,29 +85,35 @@ export class LeaderTable {
     return { leader, term, inSyncReplicas, leaderSinceMs, report };
   }
 
-  /** Who led `group` last, whether it still does or not; undefined when nobody was ever announced here. */
+  /**
+   * Returns the most recently announced leader, even if it has since stepped down, or undefined if none was
+   * announced.
+   */
   lastLeaderOf(group: GroupId): PastLeader | undefined {
     return this.#known.get(group)?.last;
   }
 
-  /** Who led `group` before the last one; undefined when nobody was announced here, as after a start of all brokers. */
+  /**
+   * Returns the leader that preceded the most recent one. Returns undefined if this broker received no earlier
+   * announcement, for example after a full cluster restart.
+   */
   previousLeaderOf(group: GroupId): PastLeader | undefined {
     return this.#known.get(group)?.previous;
   }
 
-  /** The newest term of `group` that a leader was announced for; 0 for none. */
+  /** Returns the highest term that was announced for the group, or 0 if none was. */
   newestTerm(group: GroupId): number {
     return this.#known.get(group)?.term ?? 0;
   }
 
-  /** Groups that `broker` leads. */
+  /** Returns the number of partitions that `broker` leads. */
   countLedBy(broker: BrokerId): number {
     let count = 0;
     for (const { group, leader } of this.#known.values()) if (leader === broker && group !== 0) count += 1;
     return count;
   }
 
-  /** Resolves with the first leader that `accept` takes; with undefined after `timeoutMs`. */
+  /** Resolves with the first leader for which `accept` returns true, or with undefined after `timeoutMs`. */
   waitFor(
     group: GroupId,
     timeoutMs: number,
@@ -131,7 +137,10 @@ export class LeaderTable {
     });
   }
 
-  /** Calls back whenever what is known of `group` may have changed; the returned function ends that. */
+  /**
+   * Registers a callback that runs whenever the group's leader may have changed. Returns a function that
+   * unregisters it.
+   */
   watch(group: GroupId, look: () => void): () => void {
     const watchers = this.#watchers.get(group) ?? new Set();
     this.#watchers.set(group, watchers);
@@ -147,12 +156,12 @@ export class LeaderTable {
     return this.#watchers.has(group);
   }
 
-  /** Lets everyone who waits look again: a broker came or went. */
+  /** Notifies the watchers of all Raft groups after a peer has become reachable or unreachable. */
   livenessChanged(): void {
     for (const group of [...this.#watchers.keys()]) this.look(group);
   }
 
-  /** Lets those who wait for the leader of `group` look again: what they accept may have changed. */
+  /** Notifies the watchers of a Raft group so that they re-evaluate their wait conditions. */
   look(group: GroupId): void {
     for (const notify of [...(this.#watchers.get(group) ?? [])]) notify();
   }

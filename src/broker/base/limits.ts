@@ -1,66 +1,93 @@
-/** Bounds and paces of a broker, each with its unit. */
+/** Limits, timeouts and intervals that several broker modules share. Each name includes its unit. */
 
 export const LIMITS = {
   /**
-   * A link without a confirmed heartbeat for this long is suspected: between the two, by how long the peer was
-   * silent lately; see adaptive-timeout.ts. On a quiet cluster the newest confirmed heartbeat is one interval
-   * old at most, and the lower limit allows for two that are lost.
+   * Upper bound of the adaptive heartbeat timeout, after which a silent peer is suspected. See adaptive-timeout.ts.
    */
   heartbeatTimeoutMsMax: 350,
   /**
-   * A stream between brokers that broke must stand again within this time, or it is lost, though a process listens at the peer.
-   * Two that are busy take a good part of it for a handshake. A leader that hears from nobody goes on for so long; what it
-   * acknowledges needs a quorum all the same.
+   * Time allowed for reconnecting a broken inter-broker stream while the peer's port still accepts connections.
+   * After this time the link is considered down. A handshake between two busy brokers can take much of the grace
+   * period. An isolated leader keeps its role for this long, but still needs a quorum to commit writes.
    */
   streamGraceMs: 500,
-  /** A write without an answer of the disk for this long: peers are told nothing, as if the broker hung. */
+  /**
+   * Disk write latency above which the broker stops acknowledging heartbeats, so that its peers treat it as
+   * unresponsive.
+   */
   diskSlowMs: 300,
-  /** Bytes of the disk that are not for records, unless the configuration says otherwise. */
+  /** Default amount of disk space that is reserved and cannot be used for records. */
   diskReserveBytes: 268_435_456,
-  /** Longest wait for an election before PartitionLeader answers NO_LEADER, and for all those of a new topic. */
+  /**
+   * Maximum time to wait for a leader election, either before PartitionLeader returns NO_LEADER or for all
+   * partitions of a new topic.
+   */
   leaderWaitMsMax: 2_000,
-  /** Deadline of a call that came without one. */
+  /** Timeout for requests that do not specify a deadline. */
   defaultTimeoutMs: 5_000,
-  /** Longest deadline that is honoured. */
+  /** Maximum request timeout. */
   timeoutMsMax: 30_000,
-  /** Groups that are taken in at a time, as `Pace` says, where they are there already or have lost a leader. */
+  /**
+   * Throttle (see `ThrottleConfig`) for starting existing Raft groups and for delivering link events, such as a
+   * lost leader, to them.
+   */
   groupsPace: { atOnceMax: 256, unsettledMax: 192, lookMs: 5, takeMs: 50 },
-  /** Bytes that may wait for one peer before the link is given up as stuck. */
+  /** Maximum bytes buffered for one peer. Above this limit the link is considered stuck and is closed. */
   peerBufferBytesMax: 67_108_864,
-  /** Voters and learners of one group, as far as another broker is believed. */
+  /** Maximum number of voters and learners accepted in a Raft group membership that a peer reports. */
   groupMembersMax: 64,
-  /** How long a vote waits for a group that this broker is about to create, and for its disk. */
+  /**
+   * Maximum time that a vote request waits for its Raft group to be created on this broker and for the vote to be
+   * persisted.
+   */
   voteWaitMs: 1_000,
-  /** Bytes that one fetch returns at most, one larger batch aside. */
+  /** Maximum size of a fetch response. A single larger batch is still returned. */
   fetchBytesMax: 2_097_152,
-  /** Bytes that one fetch returns at most, one larger batch aside. */
+  /**
+   * Size limit of a fetch response if the request does not specify one. A single larger batch is still returned.
+   */
   fetchBytesDefault: 1_048_576,
-  /** Bytes of requests that clients have begun to send and not ended; beyond it the oldest of these is ended. */
+  /**
+   * Maximum total size of partially received client requests. Above this limit the oldest partial request is
+   * aborted.
+   */
   halfSentBytesMax: 134_217_728,
-  /** Such a request is ended when nothing more of it has come for this long. */
+  /** Time without new data after which a partially received request is aborted. */
   halfSentStallMsMax: 30_000,
-  /** Bytes of records that all consume streams of a broker hold, shared evenly; a batch at a time where that is less. */
+  /**
+   * Memory budget for records, divided evenly among a broker's consume streams. A stream whose portion is smaller
+   * than a batch reads one batch at a time.
+   */
   consumeBytesMax: 134_217_728,
-  /** Bytes that may wait for clients to read them before streams end whose client has taken nothing for this long. */
+  /**
+   * Maximum total size of responses that clients have not read. Above this limit the broker closes stalled streams
+   * (see `unreadStallMsMax`).
+   */
   unreadBytesMax: 67_108_864,
-  /** Bytes that may wait for clients to read them before streams end whose client has taken nothing for this long. */
+  /**
+   * Time after which a stream whose client reads nothing counts as stalled. Stalled streams are closed when
+   * `unreadBytesMax` is exceeded.
+   */
   unreadStallMsMax: 10_000,
-  /** Longest time for which a failover may block writes, where it does not say. */
+  /** Default for the maximum time that a leadership transfer may block writes. */
   maxBlockMsDefault: 1_000,
-  /** Longest time for which such a move may block writes: it is never urgent. */
+  /**
+   * Maximum time that a transfer for leader balancing may block writes. The limit is low because balancing is never
+   * urgent.
+   */
   balanceBlockMsMax: 250,
-  /** Pause between two passes of retention over all partitions. */
+  /** Default interval between retention checks of all partitions. */
   retentionCheckMs: 60_000,
-  /** Partitions that retention looks at in one turn, and the pause before the next turn of the pass. */
+  /** Maximum number of partitions that retention or the log cleaner checks in one event loop iteration. */
   retentionLooksMax: 256,
-  /** Partitions that retention looks at in one turn, and the pause before the next turn of the pass. */
+  /** Delay between consecutive batches of partitions within one retention or log cleaner pass. */
   retentionTurnMs: 20,
-  /** How long every broker must have known a feature level before it is put in force. */
+  /** Default time for which all brokers must have supported a feature level before it is activated. */
   featureLevelDelayMs: 600_000,
-  /** Pause before a broker that could not register tries again. */
+  /** Backoff before retrying a failed broker registration or another failed controller command. */
   registerRetryMs: 100,
-  /** Pause before a broker whose disk was declared lost by mistake asks again whether it may join. */
+  /** Backoff before a broker whose disk was mistakenly declared lost tries to rejoin the cluster. */
   rejoinRetryMs: 1_000,
-  /** Pause between two lines of the log that say what a broker waits for. */
+  /** Minimum interval between repeated log messages about a condition that the broker is waiting for. */
   waitLogMs: 5_000,
 } as const;

@@ -1,4 +1,7 @@
-/** How a broker speaks with its peers: a port, filled by gRPC in production and by the simulator. */
+/**
+ * Interfaces for inter-broker communication. They are implemented over gRPC in production and in memory by the
+ * simulator.
+ */
 
 import type { LeadershipReport } from '../../cluster/leadership-change.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
@@ -20,31 +23,31 @@ import type {
   Term,
 } from '../../raft/types.js';
 
-/** A message of one group. */
+/** A message addressed to one Raft group. */
 export interface InGroup<M> {
   readonly group: GroupId;
   readonly message: M;
 }
 
-/** Who leads a group, told first hand by that leader. */
+/** A message in which a Raft group's leader announces that it is the leader or has stepped down. */
 export interface LeaderAnnouncement {
   readonly group: GroupId;
   readonly term: Term;
-  /** Undefined when the sender has just stepped down without a known successor. */
+  /** The leader's broker ID. Undefined if the sender has stepped down and does not know its successor. */
   readonly leader: BrokerId | undefined;
   readonly inSyncReplicas: readonly BrokerId[];
-  /** Milliseconds since the Unix epoch, by the leader's clock. */
+  /** Time at which the leadership started, in milliseconds since the Unix epoch on the leader's clock. */
   readonly leaderSinceMs: number;
-  /** How the sender came to lead; in its first announcement only. */
+  /** Cause and timings of the leader change. Only the first announcement of a term includes them. */
   readonly report?: LeadershipReport | undefined;
-  /** Why the sender gave up by itself; undefined while it leads, and when a later term ended it. */
+  /** Reason why the sender resigned. Undefined if it is still the leader or was deposed by a higher term. */
   readonly resigned?: ResignationCause | undefined;
 }
 
 export interface TransferRequest {
   readonly group: GroupId;
   readonly term: Term;
-  /** Undefined for the best in-sync follower. */
+  /** Broker to transfer leadership to. If undefined, the leader chooses the best in-sync follower. */
   readonly target: BrokerId | undefined;
   readonly maxBlockMs: number;
 }
@@ -60,16 +63,16 @@ export interface SubmitResult {
   readonly result: Uint8Array;
 }
 
-/** Outbound. What is sent without an open stream is dropped: Raft sends it again. */
+/** Sends messages to peers. A message is dropped if no stream to the peer is open, because Raft retransmits it. */
 export interface PeerTransport {
   /**
-   * Keeps streams to a peer open from now on. `addresses` are tried in turn, the next one after each failed
-   * attempt; a later call takes the new ones over and leaves open streams alone.
+   * Opens streams to a peer and keeps them open. Each failed connection attempt moves on to the next of
+   * `addresses`. A later call replaces the addresses without affecting open streams.
    */
   connect(peer: BrokerId, addresses: readonly string[]): void;
   /**
-   * Ends all streams with a peer, those that it has opened too, and tells nobody. Nothing that it has sent
-   * arrives any more, an answer to a call in flight included (I21).
+   * Closes all inbound and outbound streams of a peer without emitting events. No further messages from the peer
+   * are delivered, including responses to in-flight requests (I21).
    */
   disconnect(peer: BrokerId): void;
   sendAppends(
@@ -79,7 +82,10 @@ export interface PeerTransport {
   ): void;
   sendAppendReplies(to: BrokerId, replies: readonly InGroup<ReplicationReply>[]): void;
   sendHeartbeat(to: BrokerId, sequence: number): void;
-  /** Rejects when the peer cannot be asked; the campaign's own timeout deals with that. */
+  /**
+   * Sends vote requests to a peer. Rejects if the peer is unreachable, in which case the election timeout triggers
+   * a retry.
+   */
   requestVotes(
     to: BrokerId,
     requests: readonly InGroup<VoteRequest>[],
@@ -87,7 +93,10 @@ export interface PeerTransport {
   orderCampaigns(to: BrokerId, orders: readonly InGroup<TimeoutNow>[]): Promise<void>;
   transferLeadership(to: BrokerId, request: TransferRequest, timeoutMs: number): Promise<void>;
   submit(to: BrokerId, request: SubmitRequest, timeoutMs: number): Promise<SubmitResult>;
-  /** Committed entries from `from` on, as the peer has them; none when it does not have the first. */
+  /**
+   * Reads committed entries from the peer's log, starting at index `from`. Returns no entries if the peer does not
+   * have that index.
+   */
   readEntries(to: BrokerId, group: GroupId, from: LogIndex, timeoutMs: number): Promise<readonly Entry[]>;
   readCleaning(to: BrokerId, group: GroupId, timeoutMs: number): Promise<ReplicaCleaning>;
   readOffsets(
@@ -98,15 +107,18 @@ export interface PeerTransport {
   ): Promise<readonly (ConsumerGroupOffset | undefined)[]>;
 }
 
-/** How far a replica was cleaned. */
+/** Log compaction progress of one replica. */
 export interface ReplicaCleaning {
-  /** No record up to this entry has the key of a later one up to there, whatever crashes; 0 for none. */
+  /**
+   * Log index up to which the replica is durably compacted, so that no key appears twice up to this index. 0 if
+   * nothing is compacted.
+   */
   readonly cleanedIndex: LogIndex;
-  /** Brokers with a replica of the group, learners included, as far as it knows. */
+  /** Brokers that host a replica of the partition, including learners, according to this replica. */
   readonly members: readonly BrokerId[];
 }
 
-/** Why a peer refuses a broker with CLUSTER_MISMATCH; the error has it as metadata `refusal`. */
+/** Reason why a peer rejects a broker with CLUSTER_MISMATCH. It is sent in the error's `refusal` metadata key. */
 export type Refusal =
   | 'UNKNOWN'
   | 'REMOVED'
@@ -115,60 +127,68 @@ export type Refusal =
   | 'OLD_RELEASE'
   | 'RUNS_ELSEWHERE';
 
-/** Where clients reach a broker from outside of the network that the brokers share; empty where it does not listen for them. */
+/**
+ * Advertised addresses for clients outside the brokers' network. An address is empty if the broker has no such
+ * listener.
+ */
 export interface OutsideAddresses {
-  /** HOST:PORT. */
+  /** External address (HOST:PORT) for gRPC clients. */
   readonly address: string;
-  /** HOST:PORT for Kafka's clients. */
+  /** External address (HOST:PORT) for Kafka clients. */
   readonly kafkaAddress: string;
 }
 
-/** What a peer says of itself at the start of every exchange. */
+/** The identity that a broker sends at the start of every inter-broker call or stream. */
 export interface PeerIdentity {
-  /** Empty until the peer has learned it. */
+  /** Cluster ID, or an empty string if the broker does not know it yet. */
   readonly clusterId: string;
   readonly broker: BrokerId;
   readonly incarnation: string;
-  /** HOST:PORT at which other brokers reach it. */
+  /** Advertised inter-broker address (HOST:PORT). */
   readonly peerAddress: string;
-  /** Index up to which it has applied the log of group 0: whose view of the cluster is the newer one. */
+  /** Last applied index of the metadata log. Brokers compare it to determine which has newer metadata. */
   readonly metadataIndex: number;
-  /** Highest feature level that it knows. */
+  /** Highest feature level that the broker supports. */
   readonly featureLevel: number;
-  /** Release that it runs. */
+  /** Release version of the broker. */
   readonly version: string;
-  /** HOST:PORT for Kafka's clients; empty where it does not listen for them. */
+  /** Advertised address (HOST:PORT) for Kafka clients. Empty if the broker has no Kafka listener. */
   readonly kafkaAddress: string;
   readonly outside?: OutsideAddresses | undefined;
 }
 
-/** Inbound: what the transport tells the broker. */
+/** Callbacks through which the transport delivers inbound messages and connection events to the broker. */
 export interface PeerEvents {
-  /** The identity of this broker, for the start of every exchange. */
+  /** This broker's identity, which the transport sends at the start of every inter-broker call or stream. */
   readonly identity: PeerIdentity;
   /**
-   * Refuses a peer of another cluster, one that lost its disk, and one that was removed: throws
-   * CLUSTER_MISMATCH. Throws NO_LEADER when this broker cannot tell yet, STORAGE_FAILED or SHUTTING_DOWN when
-   * it takes part no more.
+   * Validates the identity of a connecting peer.
+   *
+   * @throws BellwetherError CLUSTER_MISMATCH if the peer belongs to another cluster, has lost its disk or was
+   * removed; NO_LEADER if this broker cannot decide yet; STORAGE_FAILED or SHUTTING_DOWN if this broker has failed
+   * or stopped.
    */
   admit(peer: PeerIdentity): void;
   /**
-   * True while this broker's own streams to the peer are open. A transport confirms the peer's heartbeats
-   * only then: a link that one side cannot use must be down on both, or a leader that can tell nobody
-   * that it has stepped down is trusted for ever (B26).
+   * Returns whether this broker's outbound streams to the peer are open. The transport acknowledges the peer's
+   * heartbeats only in that case, so a link that works in only one direction is down on both sides. Otherwise,
+   * followers would indefinitely trust a leader that cannot announce that it has stepped down (B26).
    */
   reaches(peer: BrokerId): boolean;
-  /** The stream for entries to the peer is open, or broke. */
+  /** Called when the replication stream to the peer opens. `dataStreamClosed` is called when it closes. */
   dataStreamOpened(peer: BrokerId): void;
   dataStreamClosed(peer: BrokerId): void;
-  /** The stream for heartbeats to the peer is open, or broke. */
+  /** Called when the heartbeat stream to the peer opens. `heartbeatStreamClosed` is called when it closes. */
   heartbeatStreamOpened(peer: BrokerId): void;
   heartbeatStreamClosed(peer: BrokerId): void;
-  /** It broke though a process listens at the peer, and is opened again: one of the two above follows soon. */
+  /**
+   * Called when the heartbeat stream has broken and is reconnecting while the peer's port still accepts
+   * connections. Either `heartbeatStreamOpened` or `heartbeatStreamClosed` follows.
+   */
   heartbeatStreamRenewing(peer: BrokerId): void;
-  /** The peer confirmed heartbeat `sequence`. */
+  /** Called when the peer acknowledges the heartbeat with the given sequence number. */
   heartbeatConfirmed(peer: BrokerId, sequence: number): void;
-  /** The peer refused this broker as one of another cluster or with another disk. */
+  /** Called when the peer rejects this broker, for example because of a cluster ID or incarnation mismatch. */
   refusedByPeer(peer: BrokerId, error: BellwetherError): void;
   appendsReceived(
     from: BrokerId,
@@ -176,8 +196,9 @@ export interface PeerEvents {
     announcements: readonly LeaderAnnouncement[],
   ): void;
   /**
-   * Undefined while this broker keeps up with the appends it is sent. Otherwise a transport reads no more of them
-   * until this resolves, so that flow control holds their senders back.
+   * Applies backpressure to replication. Returns undefined if this broker is keeping up with incoming appends.
+   * Otherwise returns a promise, and the transport stops reading appends until it resolves, so that flow control
+   * slows the senders.
    */
   caughtUp(): Promise<void> | undefined;
   appendRepliesReceived(from: BrokerId, replies: readonly InGroup<ReplicationReply>[]): void;
@@ -189,7 +210,11 @@ export interface PeerEvents {
   transferRequested(request: TransferRequest): void;
   submitRequested(request: SubmitRequest, timeoutMs: number): Promise<SubmitResult>;
   entriesRequested(group: GroupId, from: LogIndex): Promise<readonly Entry[]>;
-  /** @throws BellwetherError when this broker has no such replica. */
+  /**
+   * Returns the log compaction progress of the local replica.
+   *
+   * @throws BellwetherError if this broker has no replica of the partition.
+   */
   cleaningRequested(group: GroupId): ReplicaCleaning;
   offsetsRequested(
     consumerGroup: string,

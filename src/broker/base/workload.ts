@@ -1,14 +1,19 @@
-/** Knows when this broker works through thousands of groups: its peers do so too then, and none of them answers soon. */
+/**
+ * Tracks whether this broker is under heavy load from processing thousands of Raft groups. Its peers are then
+ * usually under the same load and respond slowly.
+ */
 
 import type { Clock } from './clock.js';
 
 /**
- * While a broker works through thousands of groups, that are made or have lost their leader, its peers do so too.
- * Silence is no sign of death then, nor for a while afterwards, unless it lasts longer than this. A broken connection is
- * one at once, as ever.
+ * Time after heavy or background load, such as mass partition creation or elections, during which failure detection
+ * still uses the extended heartbeat timeout.
  */
 const HEAVY_LATELY_MS = 5_000;
-/** It counts as over after this time without more; until then the ready loop gathers more input before each pass. */
+/**
+ * Time after the last `markHeavy` call during which the load counts as heavy and the ready loop batches more input
+ * per pass.
+ */
 const HEAVY_MS = 200;
 
 export class Workload {
@@ -20,13 +25,15 @@ export class Workload {
     this.#clock = clock;
   }
 
-  /** Called again and again while there is so much to do. */
+  /** Records heavy load. Callers invoke it repeatedly while the load lasts. */
   heavy(): void {
     this.#heavyAtMs = this.#clock.monotonicMs();
     this.busy();
   }
 
-  /** The same for work that leaves time for more. */
+  /**
+   * Records background load, which extends the heartbeat timeout but does not change batching in the ready loop.
+   */
   busy(): void {
     this.#busyAtMs = this.#clock.monotonicMs();
   }

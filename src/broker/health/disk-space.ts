@@ -1,8 +1,9 @@
 /**
- * Whether this broker's disk has room for records. Some of it is kept in reserve: what is short of room must
- * still be able to vote, lead, and write down deletions, so that it serves reads and comes back by itself.
+ * Monitors free disk space and rejects produce requests when it falls below a reserve. The reserve lets a broker
+ * with a full disk still vote, lead and persist deletions, so it keeps serving reads and recovers without
+ * intervention.
  *
- * RabbitMQ and Redpanda refuse producers at a low free disk in the same way.
+ * RabbitMQ and Redpanda also block producers when free disk space is low.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -11,34 +12,40 @@ import type { BrokerOptions, BrokerParts } from '../base/broker-options.js';
 import type { Clock } from '../base/clock.js';
 import { LIMITS } from '../base/limits.js';
 
-/** Bytes that may wait for the disk however little of it is free; the ballast has room for them. */
+/**
+ * Lower bound of the write backlog limit, regardless of free disk space. The ballast file is large enough to absorb
+ * this backlog.
+ */
 export const SHORT_DISK_BACKLOG_BYTES = 4_194_304;
-/** Pause between two looks at how much of the disk is free, while that is not much more than the reserve, */
+/** Interval between free space checks while free space is close to the reserve. */
 export const DISK_SPACE_LOOK_MS = 200;
-/** and while it is four times as much or more. */
+/** Interval between free space checks while free space is ample (see `AMPLE_RESERVE_MULTIPLE`). */
 export const DISK_SPACE_RARE_LOOK_MS = 1_000;
-/** Pause between two attempts to free disk space that deletions have made needless, while it is short. */
+/** Minimum interval between attempts to reclaim the space of deleted data while disk space is low. */
 export const MAKE_ROOM_MS = 5_000;
 
-/** With this many times the reserve free, and at least this many bytes, it takes a while until it matters. */
+/** Free space is ample if it is at least this multiple of the reserve and at least `AMPLE_FREE_BYTES`. */
 const PLENTY_RESERVES = 4;
 const PLENTY_BYTES = 1_073_741_824;
-/** What waits for the disk of one broker is at most this part of what is free beyond the reserve. */
+/** A broker's write backlog is limited to the free space above the reserve, divided by this number. */
 const BACKLOG_SHARE = 8;
 
-/** What is known of the disk. */
+/** The storage operations that disk space monitoring depends on. */
 export interface DiskRoom {
-  /** Bytes that the broker may still write to the disk of its data folder; rejects when nobody knows. */
+  /** Returns the free space on the data directory's disk. Rejects if it cannot be determined. */
   readonly freeBytes: () => Promise<number>;
-  /** True while a write waits for room, and, once one did, until `tight` is called. */
+  /**
+   * Returns whether a write has run out of disk space. It remains true after that write until `reportFreeSpace` is
+   * called.
+   */
   readonly isFull: () => boolean;
-  /** Bytes that it wants to take for when the disk is full, and has not yet. */
+  /** Returns the number of bytes of the ballast file that are not allocated yet. */
   readonly missingBytes: () => number;
-  /** Told how much is free while that is not plenty; undefined while it is. */
+  /** Reports the free space to the journal. The argument is undefined if free space is ample. */
   readonly tight: (freeBytes: number | undefined) => void;
-  /** Lets go of what is not needed any more, as soon as it can. */
+  /** Deletes obsolete files as soon as possible. */
   readonly makeRoom: () => void;
-  /** Takes a little more of the disk for when it is full. */
+  /** Allocates the next part of the ballast file. */
   readonly stockUp: () => void;
 }
 
@@ -53,7 +60,9 @@ export class DiskSpace {
   #roomMadeMs = -Infinity;
   #cancel: (() => void) | undefined;
 
-  /** @param reserveBytes Records are refused while less is free, and till a quarter more is. */
+  /**
+   * @param reserveBytes Free space below which records are rejected. They are accepted again at 125% of this value.
+   */
   constructor(
     clock: Clock,
     room: DiskRoom,
@@ -79,54 +88,61 @@ export class DiskSpace {
     this.#cancel = undefined;
   }
 
-  /** As the last look found it; Infinity where nobody can tell. */
+  /** Free space at the last check, or Infinity if it cannot be determined. */
   get freeBytes(): number {
     return this.#freeBytes;
   }
 
-  /** True while records are refused. */
+  /** Whether disk space is so low that records are rejected. */
   get isShort(): boolean {
     return this.#isShort || this.#room.isFull();
   }
 
-  /** Sets the function that each look calls that finds the disk short. */
+  /** Sets the callback that runs after each check that finds disk space low. */
   whileShort(act: () => void): void {
     this.#whileShort = act;
   }
 
-  /** @throws BellwetherError DISK_FULL */
+  /**
+   * Rejects a write if disk space is low.
+   *
+   * @throws BellwetherError DISK_FULL
+   */
   check(broker: BrokerId): void {
     if (!this.isShort) return;
     const [free, reserve] = [String(this.#freeBytes), String(this.keptBytes)];
     throw new BellwetherError(
       'DISK_FULL',
-      `the disk of broker ${broker} has ${free} bytes left, and ${reserve} are kept in reserve`,
+      `the disk of broker ${broker} is full: ${free} bytes are free and ${reserve} bytes are reserved`,
       { metadata: { broker, free_bytes: free, reserve_bytes: reserve } },
     );
   }
 
   /**
-   * Of `bytesMax` bytes that may wait for the disk, how many may now: the nearer the reserve is, the fewer, so that what
-   * is on its way when records are refused has room there, also where several brokers share the disk.
+   * Returns the current limit on bytes waiting to be written to disk, at most `bytesMax`. The limit shrinks as free
+   * space approaches the reserve, so that in-flight writes still fit when the broker starts rejecting records, even
+   * if several brokers share the disk.
    */
   backlogMax(bytesMax: number): number {
     const share = (this.#freeBytes - this.keptBytes) / BACKLOG_SHARE;
     return Math.min(bytesMax, Math.max(SHORT_DISK_BACKLOG_BYTES, share));
   }
 
-  /** What must be free for records to be taken: of the reserve, what the ballast lacks is not free for anybody. */
+  /** Free space required to accept records: the reserve plus the unallocated part of the ballast file. */
   get keptBytes(): number {
     return this.#reserveBytes + this.#room.missingBytes();
   }
 
   async #look(): Promise<void> {
-    // Where nobody can tell how much is free, a write that finds no room does.
+    // If free space cannot be determined, a full disk is detected when a write fails.
     this.#freeBytes = await this.#room.freeBytes().catch(() => Infinity);
     if (this.#cancel === undefined) return;
     const wantedBytes = this.keptBytes + (this.#isShort ? this.#reserveBytes / 4 : 0);
     const isShort = this.#room.isFull() || this.#freeBytes < wantedBytes;
     if (isShort !== this.#isShort) {
-      const message = isShort ? 'the disk is full: records are refused' : 'the disk has room again';
+      const message = isShort
+        ? 'the disk is full: rejecting produce requests'
+        : 'disk space is available again';
       this.#log(message, { freeBytes: this.#freeBytes, reserveBytes: this.keptBytes });
     }
     const isPlenty =
@@ -146,7 +162,7 @@ export class DiskSpace {
 
 export function diskSpaceOf({ diskReserveBytes }: BrokerOptions, parts: BrokerParts): DiskSpace {
   const { clock, journal, log, freeBytes = () => Promise.resolve(Infinity) } = parts;
-  const room = {
+  const room: DiskRoom = {
     freeBytes,
     isFull: () => journal.isFull,
     missingBytes: () => journal.ballastMissing,

@@ -1,7 +1,7 @@
 /**
- * Whether this broker's disk answers. A broker whose disk hangs must not look alive (B27): first it stops
- * confirming the heartbeats of its peers, so that nobody counts on it; soon after it gives up all that it
- * leads, and says so, so that nobody waits for its links to time out.
+ * Detects a stalled disk. A broker whose disk hangs must not appear alive (B27), so it first stops acknowledging
+ * its peers' heartbeats. If the stall continues, it resigns all leaderships and announces the resignations, so that
+ * followers do not have to wait for the link to time out.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -11,20 +11,25 @@ import type { Clock } from '../base/clock.js';
 import { type DiskSpace, diskSpaceOf } from './disk-space.js';
 import { LIMITS } from '../base/limits.js';
 
-/** The same for this long: the broker gives up all that it leads. */
+/** Disk write latency above which the broker resigns the leadership of all its Raft groups. */
 export const DISK_STALL_MS = 500;
-/** Bytes of all partitions that may wait for the disk; further writes of clients are refused. */
+/**
+ * Maximum bytes waiting to be written to disk, across all partitions. Above this limit, client writes are rejected.
+ */
 export const CLIENT_WRITE_BYTES_MAX = 134_217_728;
-/** Entries of leaders beyond this are left in the network. The journal asserts both together. */
+/**
+ * Write backlog above which the broker stops reading replicated entries from the network. This limit plus
+ * `CLIENT_WRITE_BYTES_MAX` must stay below the journal's own limit on pending bytes.
+ */
 export const REPLICA_WRITE_BYTES_MAX = 134_217_728;
-/** Pause between two looks at whether the disk has caught up. */
+/** Interval between checks of whether the write backlog has drained. */
 export const WRITE_BACKLOG_LOOK_MS = 5;
 
-/** What is on its way to the disk. */
+/** The writes that have been submitted to the journal but are not yet durable. */
 export interface PendingWrites {
-  /** When the oldest write without an answer was submitted; Infinity for none. */
+  /** Returns the submission time of the oldest pending write, or Infinity if there is none. */
   readonly oldestMs: () => number;
-  /** Bytes of all of them, in memory until the disk has them. */
+  /** Returns the total size of the pending writes, which stay in memory until they are on disk. */
   readonly bytes: () => number;
 }
 
@@ -35,7 +40,7 @@ export class DiskWatch {
   readonly #onStalled: (pendingMs: number) => void;
   #oldestMs = Infinity;
   #lastBeatMs = 0;
-  /** How long the oldest write has waited, without the time for which this process was held up itself. */
+  /** Time for which the oldest pending write has waited, excluding this process's own event loop lag. */
   #pendingMs = 0;
   #stalled = false;
 
@@ -52,8 +57,7 @@ export class DiskWatch {
   }
 
   /**
-   * Refuses a write of a client while the disk has no room for records, or those of all partitions that wait for
-   * it are as many as memory may hold.
+   * Rejects a client write if disk space is low or the broker's write backlog exceeds its memory limit.
    *
    * @throws BellwetherError DISK_FULL, BROKER_WRITE_BUFFER_FULL
    */
@@ -64,14 +68,14 @@ export class DiskWatch {
     if (bytes <= bytesMax) return;
     throw new BellwetherError(
       'BROKER_WRITE_BUFFER_FULL',
-      `${String(bytes)} bytes wait for the disk of broker ${broker}, of ${String(bytesMax)} that may`,
+      `the write buffer of broker ${broker} is full: ${String(bytes)} bytes are waiting to be written to disk, and the limit is ${String(bytesMax)}`,
       { metadata: { broker, pending_bytes: String(bytes), pending_bytes_max: String(bytesMax) } },
     );
   }
 
   /**
-   * Undefined while entries of leaders may be taken in. Otherwise resolves when the disk has caught up: until
-   * then whoever sends them is held back.
+   * Applies backpressure to replication. Returns undefined if the broker can accept more entries from leaders.
+   * Otherwise returns a promise that resolves when the write backlog has drained below its limit.
    */
   caughtUp(): Promise<void> | undefined {
     const isCaughtUp = (): boolean => this.#pending.bytes() <= this.space.backlogMax(REPLICA_WRITE_BYTES_MAX);
@@ -85,12 +89,16 @@ export class DiskWatch {
     });
   }
 
-  /** True while a write waits for longer than a peer should count on this broker. */
+  /** Whether a write has been pending for longer than `LIMITS.diskSlowMs`. */
   get isSlow(): boolean {
     return this.#pendingMs > LIMITS.diskSlowMs;
   }
 
-  /** Called with each heartbeat. @param lagMs By how much it is late. */
+  /**
+   * Updates the stall detection. Called on each heartbeat tick.
+   *
+   * @param lagMs Event loop lag that delayed the tick.
+   */
   beat(lagMs: number): void {
     const nowMs = this.#clock.monotonicMs();
     const oldestMs = this.#pending.oldestMs();

@@ -1,4 +1,4 @@
-/** Why a broker takes no further part in one Raft group, while it goes on in the others. */
+/** The reason why a broker takes its replica of one Raft group offline while its other replicas keep running. */
 
 import type { ForgottenError } from '../../raft/forgotten.js';
 import type { BrokerId } from '../../raft/types.js';
@@ -8,21 +8,25 @@ import type { LeavingReason } from './readiness.js';
 export interface Leaving {
   readonly reason: LeavingReason;
   readonly found: string;
-  /** What brings the broker back. */
+  /** The end of the log message, which says how to bring the replica back online. */
   readonly next: string;
 }
 
 /**
- * The log has a form of a later release: the broker neither votes nor acknowledges, until a release that knows the form is
- * started on its data. Nothing of the form reaches its disk.
+ * Describes a replica whose leader sent data in a format from a newer release. The replica neither votes nor
+ * acknowledges entries until the broker is upgraded to a release that supports the format. The unsupported data is
+ * never written to disk.
  */
 export function outgrown({ what, found, known }: UnknownForm, version: string): Leaving {
-  const text = `${what} has ${found}, and release ${version} knows ${known}`;
-  return { reason: 'OLD_RELEASE', found: text, next: 'until it runs a later release' };
+  const text = `${what} has ${found}, but release ${version} supports ${known}`;
+  return { reason: 'OLD_RELEASE', found: text, next: 'until the broker is upgraded' };
 }
 
-/** Others have forgotten what they promised. What this broker has of the group stays on its disk. */
+/**
+ * Describes a replica that has diverged because other replicas lost votes or entries that they had acknowledged.
+ * The replica's data stays on disk.
+ */
 export function diverged({ message }: ForgottenError, self: BrokerId): Leaving {
-  const next = `until it is restarted; "bellwether broker replace ${self}" gives it what the leader has`;
+  const next = `until the broker is restarted; run "bellwether broker replace ${self}" to resynchronize it from the leader`;
   return { reason: 'DIVERGED', found: message, next };
 }

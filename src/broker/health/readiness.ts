@@ -1,14 +1,16 @@
 /**
- * Whether this broker can take part in commits, with reasons: what health checks are told.
+ * Determines whether this broker can take part in commits, and reports the reasons to health checks if it cannot.
  *
- * It must not flap. An election, or a planned move of the controller, is over within milliseconds: losing the
- * controller or the quorum counts only when it lasts. A hung disk, a failure and the own end count at once, as
- * nothing written here would be acknowledged. Each reason waits on one side alone: what comes late goes at once,
- * and a slow disk, which comes at once, goes only when the disk has answered for a while. So no reason comes and
- * goes more than once a second, and a broker that can work again is not kept out.
+ * Readiness must not flap. An election or a planned controller change takes only milliseconds, so the loss of the
+ * controller or the quorum counts only if it persists. A stalled disk, a fatal error and a shutdown count
+ * immediately, because the broker could not acknowledge writes.
  *
- * (A stream that is healthy and cannot be written: nats-server#8519. Health that flaps with every planned move:
- * redpanda#5253.)
+ * Each reason is debounced in one direction only. A reason that is raised after a delay clears immediately. A slow
+ * disk is raised immediately and clears only after the disk has been responsive for a while. As a result, no reason
+ * toggles more than once per second, and a recovered broker is not kept out of service.
+ *
+ * Related problems in other systems: nats-server#8519 (a stream reports healthy but cannot be written) and
+ * redpanda#5253 (health flaps on every planned leadership transfer).
  */
 
 import type { ClusterState } from '../../cluster/cluster-state.js';
@@ -21,9 +23,11 @@ import { CLUSTER_GROUP } from '../metadata/cluster-host.js';
 import type { LeaderTable } from '../base/leader-table.js';
 import { LIMITS } from '../base/limits.js';
 
-/** A broker that lost its quorum or the controller counts as unready after this long, not before. */
+/**
+ * Time for which the quorum or the controller must be unavailable before the broker reports that it is not ready.
+ */
 export const UNREADY_AFTER_MS = 1_000;
-/** A broker whose disk did not answer counts as ready again after this long with one that does. */
+/** Time for which a previously slow disk must be responsive before the broker reports ready again. */
 export const DISK_READY_AFTER_MS = 1_000;
 
 export const UNREADY_REASONS = [
@@ -39,7 +43,7 @@ export const UNREADY_REASONS = [
 ] as const;
 export type UnreadyReason = (typeof UNREADY_REASONS)[number];
 
-/** Why a broker leaves one group, and goes on with the others. */
+/** Reason why a broker takes one replica offline while its other replicas keep running. */
 export type LeavingReason = Extract<UnreadyReason, 'OLD_RELEASE' | 'DIVERGED'>;
 
 export interface UnreadyCause {
@@ -47,7 +51,7 @@ export interface UnreadyCause {
   readonly message: string;
 }
 
-/** What of the broker is needed here. */
+/** The subset of `Broker` that readiness checks depend on. */
 export interface CheckedBroker {
   readonly id: BrokerId;
   readonly options: Pick<BrokerOptions, 'incarnation'>;
@@ -60,7 +64,7 @@ export interface CheckedBroker {
   };
   readonly cluster: {
     readonly state: ClusterState;
-    /** Voters of group 0; undefined before the broker has started. */
+    /** Voters of the metadata group. Undefined before the broker has started. */
     readonly voters: readonly BrokerId[] | undefined;
   };
   isAlive(broker: BrokerId): boolean;
@@ -72,26 +76,29 @@ export class Readiness {
   #serving = false;
   #draining = false;
   #failure: BellwetherError | undefined;
-  /** Why it has left a group, where it has left any: the first of each reason. */
+  /** Message for the first replica that was taken offline for each reason. */
   readonly #left = new Map<LeavingReason, string>();
-  /** Since when there is none; undefined while there is one. A broker that starts never had one. */
+  /**
+   * Time since which no controller has been known, or undefined if one is known. The initial value makes a starting
+   * broker not ready immediately.
+   */
   #noControllerSinceMs: number | undefined = -Infinity;
   #noQuorumSinceMs: number | undefined = -Infinity;
   #diskSlowAtMs = -Infinity;
 
-  /** @param onChange Called with each change. It begins with "not serving". */
+  /** @param onChange Called whenever readiness changes. The initial state is not ready. */
   constructor(broker: CheckedBroker, onChange: ((serving: boolean) => void) | undefined) {
     this.#broker = broker;
     this.#onChange = onChange ?? (() => undefined);
   }
 
-  /** Why the broker cannot take part in commits; empty while it can. */
+  /** The reasons why the broker cannot take part in commits. Empty if the broker is ready. */
   get causes(): readonly UnreadyCause[] {
     this.look();
     return this.#causes();
   }
 
-  /** The broker hands over what it leads, or ends. There is no way back. */
+  /** Marks the broker as draining or stopped. This cannot be undone. */
   draining(): void {
     this.#draining = true;
     this.look();
@@ -102,19 +109,23 @@ export class Readiness {
     this.look();
   }
 
-  /** It takes no part in a group any more. */
+  /** Records that one of the broker's replicas was taken offline. */
   leftGroup(reason: LeavingReason, text: string): void {
     if (!this.#left.has(reason)) this.#left.set(reason, text);
     this.look();
   }
 
-  /** Called with each heartbeat. @param lagMs By how much it is late. */
+  /**
+   * Updates disk stall detection and readiness. Called on each heartbeat tick.
+   *
+   * @param lagMs Event loop lag that delayed the tick.
+   */
   beat(lagMs: number): void {
     this.#broker.disk.beat(lagMs);
     this.look();
   }
 
-  /** Compares with what was so before. */
+  /** Re-evaluates readiness and calls `onChange` if it has changed. */
   look(): void {
     const { table, disk, clock } = this.#broker;
     const nowMs = clock.monotonicMs();
@@ -145,22 +156,22 @@ export class Readiness {
     const add = (reason: UnreadyReason, message: string): void => {
       causes.push({ reason, message });
     };
-    if (this.#failure !== undefined) add('FAILED', `it has failed: ${this.#failure.message}`);
+    if (this.#failure !== undefined) add('FAILED', `the broker has failed: ${this.#failure.message}`);
     for (const [reason, text] of this.#left) add(reason, text);
-    if (this.#draining) add('DRAINING', 'it is being stopped');
+    if (this.#draining) add('DRAINING', 'the broker is shutting down');
     const strange = this.#unregistered();
     if (strange !== undefined) add('NOT_REGISTERED', strange);
-    if (lasts(this.#noControllerSinceMs)) add('NO_CONTROLLER', 'nobody leads the cluster metadata');
+    if (lasts(this.#noControllerSinceMs)) add('NO_CONTROLLER', 'the cluster has no active controller');
     if (lasts(this.#noQuorumSinceMs)) {
       const { voters = [] } = this.#broker.cluster;
       const heard = `${String(this.#heard.length)} of ${String(voters.length)}`;
-      add('NO_QUORUM', `it hears from ${heard} brokers, itself included`);
+      add('NO_QUORUM', `the broker can reach only ${heard} brokers, including itself`);
     }
     if (this.#broker.disk.space.isShort) {
-      add('DISK_FULL', 'its disk has no room for records but what is kept in reserve: it refuses writes');
+      add('DISK_FULL', 'free disk space is below the reserve, so the broker rejects writes');
     }
     if (nowMs - this.#diskSlowAtMs < DISK_READY_AFTER_MS) {
-      add('DISK_SLOW', `its disk left a write without an answer for over ${String(LIMITS.diskSlowMs)} ms`);
+      add('DISK_SLOW', `a disk write took longer than ${String(LIMITS.diskSlowMs)} ms`);
     }
     return causes;
   }
@@ -168,9 +179,9 @@ export class Readiness {
   #unregistered(): string | undefined {
     const { id, options, cluster } = this.#broker;
     const registered = cluster.state.brokers.get(id);
-    if (registered === undefined) return `the cluster metadata, as it is known here, has no broker ${id}`;
-    if (registered.status === 'REPLACING') return 'its disk was declared lost';
+    if (registered === undefined) return `broker ${id} is not registered in its copy of the cluster metadata`;
+    if (registered.status === 'REPLACING') return "the broker's disk was declared lost";
     if (registered.incarnation === options.incarnation) return undefined;
-    return 'the cluster metadata does not have it with this disk';
+    return 'the broker is not registered with its current data directory';
   }
 }

@@ -1,4 +1,7 @@
-/** Tells every broker which groups this one leads, from the first commit of its term to the last. */
+/**
+ * Announces to all brokers when this broker becomes the leader of a Raft group, when the group's ISR changes, and
+ * when the leadership ends.
+ */
 
 import type { LeadershipReport } from '../../cluster/leadership-change.js';
 import type { BrokerId, GroupId, ResignationCause, Term } from '../../raft/types.js';
@@ -16,7 +19,9 @@ interface Led {
 
 export interface AnnouncerEvents {
   announce(announcement: LeaderAnnouncement): void;
-  /** Called once for each leadership, before it is announced for the first time. */
+  /**
+   * Called once per leadership, before its first announcement. Returns the report to include in that announcement.
+   */
   began(group: RaftGroup): LeadershipReport;
 }
 
@@ -25,7 +30,7 @@ export class Announcer {
   readonly #clock: Clock;
   readonly #events: AnnouncerEvents;
   readonly #led = new Map<GroupId, Led>();
-  /** Groups that this broker leads without a commit of its own yet, with the term. */
+  /** Terms of the Raft groups in which this broker is the leader but has not yet committed an entry. */
   readonly #fresh = new Map<GroupId, Term>();
 
   constructor(self: BrokerId, clock: Clock, events: AnnouncerEvents) {
@@ -34,12 +39,12 @@ export class Announcer {
     this.#events = events;
   }
 
-  /** What this broker leads, for a peer that has just come up. */
+  /** Announcements for all Raft groups that this broker leads, to be sent to a peer that has just connected. */
   get announcements(): LeaderAnnouncement[] {
     return [...this.#led.values()].map((led) => led.announcement);
   }
 
-  /** Compares a group's role with what was announced last. */
+  /** Compares the Raft group's state with its last announcement, and announces any change. */
   groupAdvanced(group: RaftGroup): void {
     const { id, raft } = group;
     const led = this.#led.get(id);
@@ -53,8 +58,9 @@ export class Announcer {
   }
 
   /**
-   * A leader may end before it was announced: one that an earlier leader removed ends with its first commit.
-   * Followers on a live link would trust it for ever (L1).
+   * Announces the step-down of a leader that was never announced. For example, a leader that its predecessor
+   * removed from the group steps down on its first commit. Without this announcement, followers whose link is up
+   * would trust that leader indefinitely (L1).
    */
   #watchFresh(id: GroupId, raft: RaftGroup['raft']): void {
     const term = this.#fresh.get(id);
@@ -93,7 +99,9 @@ export class Announcer {
   }
 }
 
-/** Why a replica gave up the leadership of `term` by itself; undefined when a later term ended it. */
+/**
+ * Returns the reason why the replica resigned as the leader of `term`, or undefined if a higher term deposed it.
+ */
 function resignedIn({ resignation }: RaftGroup['raft'], term: Term): ResignationCause | undefined {
   return resignation?.term === term ? resignation.cause : undefined;
 }

@@ -1,13 +1,13 @@
 /**
- * Leader balance: hands a group that this broker leads back to its preferred leader, once that one is in sync
- * and has been left alone for the cool-down. A few at a time, by the same transfer as any planned move, which
- * catches the target up while writes go on and gives up cleanly.
+ * Leader balancing: transfers each Raft group that this broker leads back to its preferred leader, after that
+ * replica is in sync and its cool-down has expired. A few transfers run at a time. Each is a regular leadership
+ * transfer, which catches the target up while writes continue and aborts cleanly on failure.
  *
- * Sources: Kafka's auto.leader.rebalance.enable, which waits for no replica to warm up (KAFKA PR 22934), and
- * Redpanda's leader balancer, which went on trying a broker that was down (redpanda#2092).
+ * The design avoids two problems seen elsewhere: Kafka's auto.leader.rebalance.enable does not wait for a replica
+ * to warm up (Kafka PR 22934), and Redpanda's leader balancer kept retrying a broker that was down (redpanda#2092).
  *
- * No group has a timer: there is one, armed while this broker leads what another one could lead by now. Groups
- * whose preferred leader is not heard from are not even looked at; its return arms the timer.
+ * All groups share one timer, which runs only while a transfer is pending. Groups whose preferred leader is
+ * unreachable are skipped, and the timer is restarted when that broker reconnects.
  */
 
 import { preferredLeader } from '../../cluster/preferred.js';
@@ -18,29 +18,29 @@ import { isFitToLead } from '../multiraft/in-sync.js';
 import { LIMITS } from '../base/limits.js';
 import type { LeaderBalance } from '../base/broker-options.js';
 
-/** How long a preferred leader is left alone after it came up or gave up what it should lead. */
+/** Default delay before leadership moves back to a preferred leader that has reconnected or stepped down. */
 const BALANCE_COOL_DOWN_MS = 60_000;
-/** Moves back to preferred leaders that one broker has under way at a time. */
+/** Maximum number of concurrent leader balancing transfers per broker. */
 export const BALANCE_MOVES_IN_FLIGHT_MAX = 8;
-/** Such moves that one broker begins in a second. */
+/** Maximum number of leader balancing transfers that a broker starts per second. */
 export const BALANCE_MOVES_PER_SECOND_MAX = 40;
-/** Pause between two rounds of such moves. */
+/** Minimum interval between leader balancing rounds. */
 export const BALANCE_ROUND_MS = 100;
-/** Pause before a preferred leader that could not take over is looked at again; doubled with each failed move. */
+/** Initial backoff before retrying a transfer to the preferred leader. It doubles after each failed transfer. */
 export const BALANCE_RETRY_MS = 1_000;
-/** Pause before a preferred leader that could not take over is looked at again; doubled with each failed move. */
+/** Maximum backoff before retrying a transfer to the preferred leader. */
 const BALANCE_RETRY_MS_MAX = 60_000;
 
-/** A group that this broker leads. */
+/** Balancing state of a Raft group that this broker leads. */
 interface Led {
   readonly host: RaftGroup;
   readonly term: Term;
   readonly sinceMs: number;
-  /** Another broker that should lead it; undefined while this one should. */
+  /** The preferred leader, or undefined if this broker is the preferred leader. */
   preferred: BrokerId | undefined;
-  /** Not tried before. */
+  /** Earliest time of the next transfer attempt. */
   retryAtMs: number;
-  /** Moves in this term that came to nothing. */
+  /** Number of failed transfers in this term. */
   failures: number;
   moving: boolean;
 }
@@ -52,9 +52,12 @@ export class Balancer {
   readonly settings: LeaderBalance;
   readonly #led = new Map<GroupId, Led>();
   readonly #diskHandOver: DiskHandOver;
-  /** Those that another broker should lead, by that broker. */
+  /** Raft groups that this broker leads in place of their preferred leader, keyed by the preferred leader. */
   readonly #strays = new Map<BrokerId, Set<Led>>();
-  /** When a broker last came up, or last gave up what it should lead. */
+  /**
+   * Start of each broker's cool-down: the time when it last reconnected, stepped down as a preferred leader or
+   * declined a transfer.
+   */
   readonly #leftAloneSinceMs = new Map<BrokerId, number>();
   #movesInFlight = 0;
   #stopped = false;
@@ -73,8 +76,9 @@ export class Balancer {
   }
 
   /**
-   * For how long the balance will not hand `group` to `broker`, in milliseconds; 0 for no longer. It counts from
-   * the last change of the group's leader, and from when the broker last came up or gave up what it should lead.
+   * Returns the remaining cool-down, in milliseconds, before the balancer may transfer `group` to `broker`. The
+   * cool-down restarts when the group's leader changes, and when the broker reconnects or steps down as a preferred
+   * leader.
    */
   coolDownMs(group: GroupId, broker: BrokerId): number {
     const nowMs = this.#broker.clock.monotonicMs();
@@ -86,7 +90,7 @@ export class Balancer {
     return Math.max(0, this.settings.coolDownMs - Math.max(0, agoMs));
   }
 
-  /** Looks at a group that went through the loop: whether this broker leads it, and who should. */
+  /** Updates a Raft group's balancing state after the ready loop has processed the group. */
   groupAdvanced(host: RaftGroup): void {
     const { id, raft } = host;
     let led = this.#led.get(id);
@@ -110,28 +114,31 @@ export class Balancer {
     this.#ended(led);
   }
 
-  /** A broker has just started, or was out of reach: it is left alone until it has proved to stay. */
+  /**
+   * Starts the cool-down of a peer that has just started or reconnected, so that it gets leadership only after it
+   * has been stable.
+   */
   linkUp(peer: BrokerId): void {
     this.#leaveAlone(peer);
     if (this.#strays.has(peer)) this.#armAt(this.#broker.clock.monotonicMs() + this.settings.coolDownMs);
   }
 
   /**
-   * A broker says that it stopped leading a group. If it should lead it, it fails, is being stopped, or was told
-   * to: in either case it gets nothing back for a while.
+   * Handles a broker's step-down. If the broker is the group's preferred leader, its cool-down restarts, because it
+   * is failing, is shutting down or was asked to step down.
    */
   resigned(broker: BrokerId, group: GroupId): void {
     const { state } = this.#broker.cluster;
     if (preferredLeader(state, group, state.clusterMembership.voters) === broker) this.#leaveAlone(broker);
   }
 
-  /** A broker has declined to lead a group, as its disk is short of room. */
+  /** Starts the cool-down of a broker that declined a leadership transfer because its disk space is low. */
   declined(broker: BrokerId): void {
     this.#leaveAlone(broker);
     this.#diskHandOver.declined(broker);
   }
 
-  /** No more moves: the broker hands over everything itself, or ends. */
+  /** Stops starting transfers. Called when the broker drains or stops. */
   stop(): void {
     this.#stopped = true;
     this.#diskHandOver.stop();
@@ -164,7 +171,7 @@ export class Balancer {
     if (this.#broker.isAlive(preferred)) this.#armAt(this.#dueMs(led, preferred));
   }
 
-  /** When `led` has cooled down, and `broker` too. */
+  /** Returns the time at which the cool-downs of both the Raft group and `broker` have expired. */
   #coolAtMs({ sinceMs }: Led, broker: BrokerId): number {
     return Math.max(sinceMs, this.#leftAloneSinceMs.get(broker) ?? -Infinity) + this.settings.coolDownMs;
   }
@@ -186,7 +193,7 @@ export class Balancer {
     });
   }
 
-  /** Begins as many moves as the bounds allow, and plans the next round for what is left. */
+  /** Starts as many transfers as the limits allow, and schedules the next round for the remaining groups. */
   #round(): void {
     const nowMs = this.#broker.clock.monotonicMs();
     this.#lastRoundMs = nowMs;
@@ -203,7 +210,10 @@ export class Balancer {
     if (nextMs !== Infinity) this.#armAt(nextMs);
   }
 
-  /** False when the preferred leader cannot take the group over yet: it is looked at again a little later. */
+  /**
+   * Starts a transfer to the preferred leader. If that replica cannot take over yet, sets a retry time and returns
+   * false.
+   */
   #begin(led: Led, preferred: BrokerId, nowMs: number): boolean {
     const { raft, id } = led.host;
     const begun =
@@ -215,18 +225,24 @@ export class Balancer {
     }
     led.moving = true;
     this.#movesInFlight += 1;
-    this.#broker.log('handing back to the preferred leader', { group: id, to: preferred });
+    this.#broker.log('transferring leadership to the preferred leader', { group: id, to: preferred });
     led.host.wake();
     return true;
   }
 
-  /** This broker leads on. Each time it waits twice as long, so that a target that cannot costs little. */
+  /**
+   * Handles a failed transfer with exponential backoff, so that a target that keeps failing causes little
+   * disruption.
+   */
   #cameToNothing(led: Led): void {
     this.#ended(led);
     const pauseMs = BALANCE_RETRY_MS * 2 ** led.failures;
     led.failures += 1;
     led.retryAtMs = this.#broker.clock.monotonicMs() + Math.min(pauseMs, BALANCE_RETRY_MS_MAX);
-    this.#broker.log('the preferred leader did not take over', { group: led.host.id, to: led.preferred });
+    this.#broker.log('leadership transfer to the preferred leader failed', {
+      group: led.host.id,
+      to: led.preferred,
+    });
     if (led.preferred !== undefined) this.#armAt(this.#dueMs(led, led.preferred));
   }
 

@@ -1,10 +1,10 @@
 /**
- * Hands over what this broker leads while its own disk is short of room: it refuses records then, and a follower whose
- * disk has room would take them.
+ * Transfers partition leadership away from this broker while its disk space is low, because this broker rejects
+ * records that a follower with free space could accept.
  *
- * Nobody knows of another broker's disk. The one that is ordered to campaign does, and declines: so nothing is asked of
- * it for a while, and where all disks are short every leader stays. Moves for the balance are declined in the same way,
- * so that nothing comes back before there is room.
+ * Brokers do not know each other's free space. A target whose disk space is also low declines the TimeoutNow
+ * request and is skipped for a while. If all disks are low, leadership does not move. Leader balancing transfers
+ * are declined in the same way, so leadership does not return until space is available.
  */
 
 import type { ClusterState } from '../../cluster/cluster-state.js';
@@ -19,31 +19,36 @@ import type { LeaderTable } from '../base/leader-table.js';
 import { LIMITS } from '../base/limits.js';
 import type { InGroup } from '../base/peer-port.js';
 
-/** Partitions that a broker whose disk is short begins to hand over with each look, and those under way. */
+/** Maximum number of leadership transfers to start after each check that finds disk space low. */
 export const DISK_HAND_OVERS_PER_LOOK_MAX = 16;
-/** Partitions that a broker whose disk is short begins to hand over with each look, and those under way. */
+/** Maximum number of concurrent leadership transfers while disk space is low. */
 const DISK_HAND_OVERS_IN_FLIGHT_MAX = 32;
-/** Pause before one that was not taken over is tried again. */
+/** Backoff before retrying the transfer of a partition whose leadership did not move. */
 const DISK_HAND_OVER_RETRY_MS = 2_000;
-/** How long a broker is not asked again that declined, as its own disk is short. */
+/**
+ * Time for which a broker is skipped as a target after it declined a transfer because its own disk space is low.
+ */
 const DISK_HAND_OVER_DECLINED_MS = 10_000;
 
-/** Why a partition may be handed to a broker that has room, and to no other. */
+/** Transfer causes for which the target must have free disk space. */
 const CAUSES_THAT_NEED_ROOM: ReadonlySet<TransferCause> = new Set<TransferCause>(['DISK_FULL', 'BALANCED']);
 
-/** What of the broker is needed here. */
+/** The subset of `Broker` that automatic leadership transfers depend on. */
 export interface HandingOverBroker {
   readonly id: BrokerId;
   readonly clock: Clock;
   readonly table: LeaderTable;
   readonly cluster: { readonly state: ClusterState };
-  /** The space calls back with each look that finds the disk short. */
+  /** The disk space monitor, which runs a callback after each check that finds disk space low. */
   readonly disk: { readonly space: { whileShort(act: () => void): void } };
   isAlive(broker: BrokerId): boolean;
   log(message: string, facts?: Readonly<Record<string, unknown>>): void;
 }
 
-/** True for an order to campaign that a broker declines while its disk is short; group 0 takes no records. */
+/**
+ * Returns whether a broker with low disk space should decline this TimeoutNow request. The metadata group is exempt
+ * because it stores no records.
+ */
 export function needsRoom({ group, message }: InGroup<{ readonly cause: TransferCause }>): boolean {
   return group !== CLUSTER_GROUP && CAUSES_THAT_NEED_ROOM.has(message.cause);
 }
@@ -51,14 +56,14 @@ export function needsRoom({ group, message }: InGroup<{ readonly cause: Transfer
 export class DiskHandOver {
   readonly #broker: HandingOverBroker;
   readonly #led: () => Iterable<RaftGroup>;
-  /** Until when brokers that declined are not asked. */
+  /** Time until which each broker that declined a transfer is skipped. */
   readonly #declinedUntilMs = new Map<BrokerId, number>();
-  /** Of groups that are led and were tried: when they may be tried again. */
+  /** Earliest retry time for each Raft group whose transfer was already attempted. */
   #retryAtMs = new Map<GroupId, number>();
   #turn = 0;
   #stopped = false;
 
-  /** @param led The groups that the broker leads. */
+  /** @param led Returns the Raft groups that this broker leads. */
   constructor(broker: HandingOverBroker, led: () => Iterable<RaftGroup>) {
     this.#broker = broker;
     this.#led = led;
@@ -67,18 +72,18 @@ export class DiskHandOver {
     });
   }
 
-  /** The disk of `broker` is short too. */
+  /** Records that `broker` declined a transfer because its disk space is also low. */
   declined(broker: BrokerId): void {
     const nowMs = this.#broker.clock.monotonicMs();
     this.#declinedUntilMs.set(broker, nowMs + DISK_HAND_OVER_DECLINED_MS);
   }
 
-  /** No more moves: the broker hands over everything itself, or ends. */
+  /** Stops starting transfers. Called when the broker drains or stops. */
   stop(): void {
     this.#stopped = true;
   }
 
-  /** With each look at a disk that is short: begins as many moves as the bounds allow. */
+  /** Starts as many transfers as the limits allow. Runs after each check that finds disk space low. */
   #round(): void {
     const nowMs = this.#broker.clock.monotonicMs();
     const led = [...this.#led()].filter(({ id }) => id !== CLUSTER_GROUP);
@@ -99,12 +104,15 @@ export class DiskHandOver {
     if (target === undefined) return false;
     if (!raft.transferLeadership(nowMs, target, LIMITS.balanceBlockMsMax, 'DISK_FULL').ok) return false;
     this.#retryAtMs.set(id, nowMs + DISK_HAND_OVER_RETRY_MS);
-    this.#broker.log('the disk is short: handing over', { group: id, to: target });
+    this.#broker.log('disk space is low: transferring leadership', { group: id, to: target });
     host.wake();
     return true;
   }
 
-  /** The preferred leader, or each in turn: where to go when this one declines. */
+  /**
+   * Chooses the transfer target: the preferred leader if it is eligible, otherwise an eligible voter in round-robin
+   * order.
+   */
   #successorOf(host: RaftGroup, nowMs: number): BrokerId | undefined {
     const { id, cluster } = this.#broker;
     const { voters } = host.raft;

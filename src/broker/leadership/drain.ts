@@ -1,8 +1,10 @@
 /**
- * Leaves without a gap: hands every leadership over to a follower that has all there is, before the broker
- * stops (Ongaro's thesis section 3.10; Kafka's controlled shutdown, KIP-11). Writes of a group wait for the
- * milliseconds of its own hand-over only. From the first moment the broker campaigns no more and refuses
- * leaderships (RaftConfig.mayLead), so none comes back; a target that leaves too refuses at once.
+ * Controlled shutdown: before the broker stops, it transfers each leadership to a fully caught-up follower
+ * (Ongaro's thesis, section 3.10; Kafka KIP-11). Writes to a partition are blocked only for the milliseconds that
+ * its own transfer takes.
+ *
+ * Once draining starts, the broker no longer campaigns or accepts leadership transfers (`RaftConfig.mayLead`), so
+ * leadership cannot return to it. A target that is also draining rejects the transfer immediately.
  */
 
 import type { BrokerId, GroupId } from '../../raft/types.js';
@@ -11,13 +13,16 @@ import type { RaftGroup } from '../multiraft/raft-group.js';
 import type { LeaderTable } from '../base/leader-table.js';
 import { LIMITS } from '../base/limits.js';
 
-/** Longest time that a broker which is told to stop spends on handing over what it leads. */
+/** Maximum time that a broker spends transferring leadership during a controlled shutdown. */
 export const DRAIN_MS_MAX = 2_000;
-/** Pause between two looks at what is left to hand over. */
+/** Interval between checks for leaderships that remain to be transferred. */
 const DRAIN_PAUSE_MS = 5;
-/** How long a broker that has handed everything over waits to hear who took it. */
+/** Maximum time to wait for the new leaders' announcements after all leaderships have been transferred. */
 export const SUCCESSOR_WAIT_MS = 300;
-/** How long it then stays, to tell clients that come late, and to end when those that it told are there. */
+/**
+ * Time for which the broker keeps running after draining, so that it can redirect late requests and clients can
+ * reach the new leaders.
+ */
 export const LINGER_MS = 50;
 
 export interface DrainContext {
@@ -25,11 +30,14 @@ export interface DrainContext {
   readonly clock: Clock;
   readonly table: LeaderTable;
   groups(): Iterable<RaftGroup>;
-  /** Has a group know which links are up: it must not hand over to a broker that is gone. */
+  /**
+   * Delivers a Raft group's pending link events, so that the group does not transfer leadership to a broker that is
+   * down.
+   */
   hurry(group: GroupId): void;
-  /** Nothing moves here any more, and nobody is sent here. */
+  /** Called when draining starts, to stop leader balancing and mark the broker as not ready. */
   begun(): void;
-  /** Answers the long polls, so that none is cut off. */
+  /** Completes all pending long polls, so that the shutdown does not abort them. */
   endPolls(): void;
 }
 
@@ -41,17 +49,17 @@ export class Drain {
     this.#context = context;
   }
 
-  /** True from then on: nothing takes it back. */
+  /** Whether draining has started. Draining cannot be cancelled. */
   get hasBegun(): boolean {
     return this.#hasBegun;
   }
 
   /**
-   * Resolves once this broker leads nothing that anybody else could lead, and knows who leads what it has
-   * handed over: then the writes that it took have their answers, and later ones are told where to go. After
-   * `timeoutMs` at the latest; then it lingers, to tell them.
+   * Transfers all leaderships that can be transferred and waits until the new leaders are known, for at most
+   * `timeoutMs`. By then, accepted writes have been acknowledged and new writes are redirected. The method then
+   * waits `LINGER_MS` to redirect late requests.
    *
-   * @returns Groups that it leads still, because no follower caught up or none can take over.
+   * @returns The Raft groups that this broker still leads, because no follower caught up or none is eligible.
    */
   async run(timeoutMs: number): Promise<readonly GroupId[]> {
     const { clock } = this.#context;
@@ -80,7 +88,7 @@ export class Drain {
     return [...this.#context.groups()].filter(({ raft }) => raft.role === 'leader');
   }
 
-  /** True when each of them has a leader that is known here, and is not this broker. */
+  /** Returns whether every given Raft group has a known leader other than this broker. */
   #areLed(groups: ReadonlySet<GroupId>): boolean {
     const { self, table } = this.#context;
     return [...groups].every((id) => (table.leaderOf(id)?.leader ?? self) !== self);
@@ -93,13 +101,13 @@ function pause(clock: Clock, pauseMs: number): Promise<void> {
   });
 }
 
-/** Begins a hand-over, or sees one going on. False where there is nobody to hand over to. */
+/** Starts a leadership transfer unless one is in progress. Returns false if no follower can take over. */
 function handOver(context: DrainContext, group: RaftGroup): boolean {
   const { self, clock } = context;
   const { raft } = group;
   context.hurry(group.id);
   if (raft.transferTarget !== undefined) return true;
-  // A leader that has not committed in its term yet catches nobody up; it will have in a moment.
+  // A new leader cannot start a transfer until it has committed an entry in its term, which will happen shortly.
   if (!raft.leadsWithCommit) return raft.voters.some((voter) => voter !== self && raft.isAlive(voter));
   const { ok } = raft.transferLeadership(
     clock.monotonicMs(),

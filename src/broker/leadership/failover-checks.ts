@@ -1,4 +1,4 @@
-/** What is looked at before leadership is moved: whether it may be, and who would lead then. */
+/** Validates failover requests and predicts which replica would become the leader. */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { PartitionAssignment } from '../../cluster/cluster-types.js';
@@ -17,7 +17,7 @@ export interface FailoverRequest {
   readonly expectedTerm: number | undefined;
   readonly target: BrokerId | undefined;
   readonly maxBlockMs: number;
-  /** Check everything, move nothing. */
+  /** Whether to only validate the request, without transferring leadership. */
   readonly dryRun: boolean;
 }
 
@@ -26,25 +26,25 @@ export interface FailoverContext {
   readonly clock: Clock;
   readonly table: LeaderTable;
   readonly transport: PeerTransport;
-  /** What the history tells of a leadership; undefined where it has not come yet. */
+  /** Returns the leadership history entry for a term, or undefined if it has not been recorded yet. */
   recorded(group: GroupId, term: number): LeadershipReport | undefined;
   isAlive(broker: BrokerId): boolean;
   groupOf(id: GroupId): RaftGroup | undefined;
 }
 
-/** @throws BellwetherError INVALID_REQUEST for a broker that holds no replica. */
+/** @throws BellwetherError INVALID_REQUEST if `failedLeader` is not a replica of the partition. */
 export function checkReplica(assignment: PartitionAssignment, failedLeader: BrokerId): void {
   const { topic, partition } = assignment;
   const replicas = hostsOf(assignment);
   if (replicas.includes(failedLeader)) return;
   throw new BellwetherError(
     'INVALID_REQUEST',
-    `failed_leader: broker ${failedLeader} holds no replica of ${topic}/${String(partition)}`,
+    `failed_leader: broker ${failedLeader} is not a replica of ${topic}/${String(partition)}`,
     { metadata: { field: 'failed_leader', replicas: replicas.join(',') } },
   );
 }
 
-/** @throws BellwetherError FENCED_TERM when the caller expects another term than the newest one known. */
+/** @throws BellwetherError FENCED_TERM if `expectedTerm` differs from the latest known term. */
 export function checkTerm(
   { table }: FailoverContext,
   { group, topic, partition }: PartitionAssignment,
@@ -54,7 +54,7 @@ export function checkTerm(
   if (expectedTerm === undefined || expectedTerm === term) return;
   throw new BellwetherError(
     'FENCED_TERM',
-    `${topic}/${String(partition)} is in term ${String(term)}, not ${String(expectedTerm)}`,
+    `the current term of ${topic}/${String(partition)} is ${String(term)}, but the request expected term ${String(expectedTerm)}`,
     {
       metadata: {
         topic,
@@ -66,7 +66,10 @@ export function checkTerm(
   );
 }
 
-/** @throws BellwetherError TARGET_NOT_ELIGIBLE for a target that cannot lead, as far as this broker can see. */
+/**
+ * @throws BellwetherError TARGET_NOT_ELIGIBLE if the target is not a replica, is the failed leader, or is
+ * unreachable from this broker.
+ */
 export function checkTarget(
   context: FailoverContext,
   assignment: PartitionAssignment,
@@ -74,23 +77,23 @@ export function checkTarget(
 ): void {
   if (target === undefined) return;
   const problem = !hostsOf(assignment).includes(target)
-    ? 'holds no replica'
+    ? 'is not a replica of the partition'
     : target === failedLeader
       ? 'is the failed leader'
       : context.isAlive(target)
         ? undefined
-        : 'is not heard from';
+        : 'is unreachable';
   if (problem === undefined) return;
   throw new BellwetherError('TARGET_NOT_ELIGIBLE', `broker ${target} ${problem}`, { metadata: { target } });
 }
 
 /**
- * Who would lead if the leadership were moved now, as far as this broker can see: the target, else whom the
- * leader would choose where this broker leads, else the first voter in order of preference that is heard from
- * and was in sync.
+ * Predicts the new leader for a dry run. The result is the requested target if there is one. Otherwise, if this
+ * broker is the leader, it is the follower that the Raft core would choose. Otherwise it is the first reachable
+ * voter in preference order, with in-sync replicas first.
  *
- * @throws BellwetherError NO_LEADER when nobody could be elected, TARGET_NOT_ELIGIBLE when the target is none
- * that votes.
+ * @throws BellwetherError NO_LEADER if no replica could be elected; TARGET_NOT_ELIGIBLE if the target is not a
+ * voter.
  */
 export function successorOf(
   context: FailoverContext,
@@ -103,7 +106,7 @@ export function successorOf(
   const candidates = live.filter((voter) => voter !== failedLeader);
   if (target !== undefined) {
     if (candidates.includes(target)) return target;
-    throw new BellwetherError('TARGET_NOT_ELIGIBLE', `broker ${target} does not vote yet`, {
+    throw new BellwetherError('TARGET_NOT_ELIGIBLE', `broker ${target} is not a voter yet`, {
       metadata: { target },
     });
   }

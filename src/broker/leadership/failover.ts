@@ -1,7 +1,7 @@
 /**
- * PartitionFailover and TransferLeadership: make "failed_leader does not lead" true, and answer when another
- * broker has committed in a newer term. Concurrent calls for one partition share one move, each with its own
- * deadline.
+ * Implements PartitionFailover and TransferLeadership. Both ensure that a given broker is no longer the leader, and
+ * respond after another broker has committed an entry in a higher term. Concurrent requests for one partition share
+ * a single failover, but each keeps its own deadline.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -21,31 +21,34 @@ import type { KnownLeader } from '../base/leader-table.js';
 import { LIMITS } from '../base/limits.js';
 import { noLeader } from '../base/errors.js';
 
-/** As a `FailoverRequest`, with the broker that leads now as the one that should not. */
+/** A request to transfer leadership away from the current leader, whichever broker that is. */
 export type TransferLeadership = Omit<FailoverRequest, 'failedLeader' | 'dryRun'>;
 
 export interface FailoverResult {
-  /** In a dry run the one that would lead. */
+  /** The new leader. In a dry run, the broker that would become the leader. */
   readonly newLeader: BrokerId;
-  /** In a dry run the present one. */
+  /** The new leader's term. In a dry run, the current term. */
   readonly newTerm: number;
-  /** Rounded up; 0 when nothing had to be done. */
+  /** Duration of the failover, rounded up. 0 if this request did not change the leader. */
   readonly failoverMs: number;
   readonly outcome: 'MOVED' | 'ALREADY_MOVED' | 'WOULD_MOVE';
-  /** How the new leader came about; undefined when nothing was moved by this call, or when it was not told. */
+  /**
+   * Cause and timings of the leader change. Undefined if this request did not change the leader or the report has
+   * not arrived.
+   */
   readonly report: LeadershipReport | undefined;
 }
 
-/** A move under way, for all who asked for it. */
+/** A failover in progress, shared by all requests that wait for it. */
 interface Move {
   readonly failedLeader: BrokerId;
-  /** Rejects when the move has failed; never resolves. */
+  /** Promise that rejects if the failover fails. It never resolves. */
   readonly failed: Promise<never>;
-  /** The calls that wait for it. */
+  /** Number of requests that are waiting for the failover. */
   callers: number;
-  /** The latest of their deadlines. */
+  /** Latest deadline among the waiting requests. */
   deadlineMs: number;
-  /** True once the core here has begun to hand over; before, it cannot have given up. */
+  /** Whether the local Raft core has started the transfer. An aborted transfer can be detected only after that. */
   handingOver: boolean;
   readonly abort: (error: unknown) => void;
 }
@@ -78,12 +81,13 @@ export class Failover {
     const leader = await this.#moved(assignment, request, acceptedMs + timeoutMs);
     const failoverMs = Math.ceil(clock.monotonicMs() - acceptedMs);
     const { term } = leader;
-    // The announcement that told it may have been lost with a link.
+    // Fall back to the leadership history, because the announcement that carried the report may have been lost in a
+    // link failure.
     const report = leader.report ?? this.#context.recorded(assignment.group, term);
     return { newLeader: leader.leader, newTerm: term, failoverMs, outcome: 'MOVED', report };
   }
 
-  /** Moves the leadership away from whoever has it now. */
+  /** Transfers leadership away from the partition's current leader. */
   async handOver(
     assignment: PartitionAssignment,
     request: TransferLeadership,
@@ -99,7 +103,7 @@ export class Failover {
     return this.run(assignment, { ...request, failedLeader: current.leader, dryRun: false }, leftMs);
   }
 
-  /** Notices a transfer that this broker's core has given up. */
+  /** Fails the pending failover if the local Raft core has aborted its leadership transfer. */
   groupAdvanced({ id, raft }: RaftGroup): void {
     const move = this.#moves.get(id);
     if (move?.handingOver !== true || raft.role !== 'leader' || raft.transferTarget !== undefined) return;
@@ -107,7 +111,7 @@ export class Failover {
   }
 
   /**
-   * Starts handing over a group that this broker leads, if it still does; who leads next is announced.
+   * Starts a leadership transfer if this broker still leads the Raft group. The new leader announces the result.
    *
    * @throws BellwetherError TARGET_NOT_ELIGIBLE
    */
@@ -120,12 +124,16 @@ export class Failover {
     );
     group.wake();
     if (result.ok || result.reason !== 'targetNotEligible') return;
-    throw new BellwetherError('TARGET_NOT_ELIGIBLE', 'no live follower can take the leadership over', {
-      metadata: { target: target ?? '' },
-    });
+    throw new BellwetherError(
+      'TARGET_NOT_ELIGIBLE',
+      'no reachable follower is eligible to become the leader',
+      {
+        metadata: { target: target ?? '' },
+      },
+    );
   }
 
-  /** Joins the move that is under way, or begins one, and waits for its outcome until `deadlineMs`. */
+  /** Joins the failover in progress or starts a new one, and waits for the new leader until `deadlineMs`. */
   async #moved(
     assignment: PartitionAssignment,
     request: FailoverRequest,
@@ -159,10 +167,10 @@ export class Failover {
     const failed = new Promise<never>((_, fail) => {
       reject = fail;
     });
-    // Whoever waits sees it; with nobody left it interests nobody.
+    // Prevents an unhandled rejection if no request is waiting any more.
     failed.catch(() => undefined);
     const abort = (error: unknown): void => {
-      // A call that comes from now on begins anew.
+      // Remove the failed attempt so that the next request starts a new one.
       this.#end(group, move);
       reject(error);
     };
@@ -175,7 +183,10 @@ export class Failover {
     if (this.#moves.get(group) === move) this.#moves.delete(group);
   }
 
-  /** Gets the move going: a live leader hands over, a dead one is replaced. */
+  /**
+   * Triggers the failover: requests a leadership transfer if the old leader is alive, or starts an election if it
+   * is down.
+   */
   async #push(assignment: PartitionAssignment, request: FailoverRequest, move: Move): Promise<void> {
     const { self, transport, clock } = this.#context;
     const { failedLeader, target, maxBlockMs } = request;
@@ -184,7 +195,7 @@ export class Failover {
       group.raft.campaign(clock.monotonicMs());
       group.wake();
     }
-    // An election that runs may still make the failed leader win: then it hands over.
+    // The old leader may still win an election in progress. In that case it must transfer leadership afterwards.
     const current = await this.#leaderOf(assignment.group, move);
     if (current?.leader !== failedLeader) return;
     if (failedLeader === self && group !== undefined) {
@@ -197,11 +208,14 @@ export class Failover {
       await transport.transferLeadership(failedLeader, order, move.deadlineMs - clock.monotonicMs());
     } catch (error) {
       if (!(error instanceof BellwetherError) || error.row.retry === 'never') throw error;
-      // That leader is lost, or leads no more: the election that follows is waited for all the same.
+      // The old leader is unreachable or has stepped down. Keep waiting for the election that follows.
     }
   }
 
-  /** Any leader, as soon as there is one, for as long as somebody waits for the move. */
+  /**
+   * Waits until the Raft group has a leader. Returns undefined if the deadline passes or no request is waiting any
+   * more.
+   */
   async #leaderOf(group: GroupId, move: Move): Promise<KnownLeader | undefined> {
     const { clock, table } = this.#context;
     for (;;) {
@@ -218,7 +232,11 @@ function alreadyMoved({ leader, term }: KnownLeader): FailoverResult {
 }
 
 function aborted(failedLeader: BrokerId): BellwetherError {
-  return new BellwetherError('TRANSFER_ABORTED', `no follower caught up in time; ${failedLeader} leads on`, {
-    metadata: { leader: failedLeader },
-  });
+  return new BellwetherError(
+    'TRANSFER_ABORTED',
+    `leadership transfer aborted: no follower caught up in time, so ${failedLeader} remains the leader`,
+    {
+      metadata: { leader: failedLeader },
+    },
+  );
 }

@@ -1,6 +1,7 @@
 /**
- * Brings what this broker reports of its leaderships into the replicated history: one submission at a time,
- * and all that came meanwhile in the next. Sent until it is accepted; the history keeps each report once.
+ * Submits this broker's leadership reports to the replicated leadership history. One command is in flight at a
+ * time, and reports that arrive meanwhile are batched into the next. A command is retried until it is accepted; the
+ * history ignores duplicates.
  */
 
 import type { RecordLeadership } from '../../cluster/commands.js';
@@ -8,16 +9,19 @@ import type { FirstWriteReport, LeadershipReport } from '../../cluster/leadershi
 import type { Clock } from '../base/clock.js';
 import { LIMITS } from '../base/limits.js';
 
-/** Reports of leaderships that wait for the controller; the oldest are dropped when there are more. */
+/**
+ * Maximum number of leadership reports queued for the controller. When the queue is full, the oldest report is
+ * dropped.
+ */
 export const LEADERSHIP_REPORTS_MAX = 20_000;
-/** Reports in one command for the controller, some 200 bytes each. */
+/** Maximum number of reports in one controller command. A report is about 200 bytes. */
 export const LEADERSHIP_BATCH_MAX = 250;
 
 export interface RecorderContext {
   readonly clock: Clock;
-  /** False once the broker has stopped or failed: nothing is submitted any more. */
+  /** Returns false after the broker has stopped or failed, which ends all submissions. */
   isServing(): boolean;
-  /** Has the controller append a command; rejects when that is not certain. */
+  /** Submits a command to the controller. Rejects if the command failed or its outcome is unknown. */
   submit(command: RecordLeadership): Promise<void>;
   log(message: string, facts: Readonly<Record<string, unknown>>, level?: 'debug' | 'info' | 'warn'): void;
 }
@@ -52,7 +56,7 @@ export class LeadershipRecorder {
     this.#queue.push(report);
     if (this.#isSubmitting) return;
     this.#isSubmitting = true;
-    // What the same pass brings about goes together.
+    // Defer the submission so that reports from the same ready loop pass are batched.
     this.#context.clock.defer(() => void this.#submitAll());
   }
 
@@ -66,7 +70,7 @@ export class LeadershipRecorder {
           await this.#context.submit(commandOf(batch));
           break;
         } catch (error) {
-          this.#context.log('could not record leaderships yet', {
+          this.#context.log('failed to record leader changes; retrying', {
             reports: batch.length,
             error: String(error),
           });
@@ -82,7 +86,11 @@ export class LeadershipRecorder {
 
   #tellDropped(): void {
     if (this.#dropped === 0) return;
-    this.#context.log('the history of leadership lacks changes', { dropped: this.#dropped }, 'warn');
+    this.#context.log(
+      'dropped leadership reports because the queue was full; the leadership history is incomplete',
+      { dropped: this.#dropped },
+      'warn',
+    );
     this.#dropped = 0;
   }
 }

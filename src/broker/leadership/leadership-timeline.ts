@@ -1,7 +1,7 @@
 /**
- * Times each change of leadership that this broker wins, from what it sees anyway: links that go down, orders
- * to campaign, leaders that resign. Keeps something of a group only while it has no leader, and for a short
- * while after this broker took it over; an idle group costs nothing.
+ * Measures the phases of each leader change that this broker wins, using events that it already receives: link
+ * failures, TimeoutNow requests and resignations. State is stored only while a Raft group has no leader and briefly
+ * after this broker takes over, so idle groups use no memory.
  */
 
 import type { LeadershipCause, LeadershipReport, FirstWriteReport } from '../../cluster/leadership-change.js';
@@ -10,10 +10,13 @@ import type { BrokerId, GroupId, Term } from '../../raft/types.js';
 import type { Clock } from '../base/clock.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
 
-/** A first write later than this after the first commit of a leadership says nothing about it. */
+/**
+ * Maximum time from a new leader's first commit to its first client write for that write to be reported as part of
+ * the failover.
+ */
 export const FIRST_WRITE_MS_MAX = 10_000;
 
-/** Who led a group before, as far as is known. */
+/** The last known leader of a Raft group before a leader change. */
 export interface PreviousLeader {
   readonly leader: BrokerId;
   readonly term: number;
@@ -22,28 +25,34 @@ export interface PreviousLeader {
 export interface TimelineContext {
   readonly self: BrokerId;
   readonly clock: Clock;
-  /** The last leader of a group that was announced in the life of this process. */
+  /** Returns the group's last leader that was announced since this process started. */
   announced(group: GroupId): PreviousLeader | undefined;
-  /** The last one that the replicated history knows of. */
+  /** Returns the group's last leader according to the replicated leadership history. */
   recorded(group: GroupId): PreviousLeader | undefined;
 }
 
-/** Why a broker is not believed to lead any more, and since when. */
+/** The reason why a broker is no longer considered the leader, and the time when that was detected. */
 interface Suspicion {
   readonly cause: LeadershipCause;
-  /** The last sign of life; undefined where the leader gave up rather than fell silent. */
+  /**
+   * Time of the last heartbeat acknowledgement. Undefined if the leader stepped down instead of becoming
+   * unresponsive.
+   */
   readonly lastSignMs: number | undefined;
   readonly sinceMs: number;
-  /** How long the old leader had refused writes when it ordered the campaign; undefined without an order. */
+  /**
+   * Time for which the old leader had blocked writes when it sent TimeoutNow. Undefined if there was no leadership
+   * transfer.
+   */
   readonly blockedMs: number | undefined;
 }
 
-/** A group without a leader: what ended the last one. */
+/** The event that left a Raft group without a leader. */
 interface Ending extends Suspicion {
   readonly previous: PreviousLeader;
 }
 
-/** A leadership of this broker that no client's write was acknowledged in yet. */
+/** A term led by this broker in which no client write has been acknowledged yet. */
 interface AwaitsWrite {
   readonly term: Term;
   readonly sinceMs: number;
@@ -54,14 +63,14 @@ export class LeadershipTimeline {
   /** Peers whose link is down. */
   readonly #suspicions = new Map<BrokerId, Suspicion>();
   readonly #endings = new Map<GroupId, Ending>();
-  /** In the order in which they began. */
+  /** Terms that await their first client write, oldest first. */
   readonly #awaitWrite = new Map<GroupId, AwaitsWrite>();
 
   constructor(context: TimelineContext) {
     this.#context = context;
   }
 
-  /** Groups of which something is kept, for tests. */
+  /** Number of tracked entries. Used by tests. */
   get size(): number {
     return this.#endings.size + this.#awaitWrite.size;
   }
@@ -71,16 +80,22 @@ export class LeadershipTimeline {
   }
 
   /**
-   * A link went down, whose last sign of life was at `lastSignMs`.
+   * Records that the link to a peer went down. `lastAckMs` is the time of the peer's last heartbeat
+   * acknowledgement.
    *
-   * @returns What to call before the core of each group is told; the link may be up again by then.
+   * @returns A function to call for each Raft group before its core is notified. The link may be up again by then.
    */
   linkDown(
     peer: BrokerId,
     cause: LeadershipCause,
     lastSignMs: number | undefined,
   ): (group: RaftGroup) => void {
-    const suspicion = { cause, lastSignMs, sinceMs: this.#context.clock.monotonicMs(), blockedMs: undefined };
+    const suspicion: Suspicion = {
+      cause,
+      lastSignMs,
+      sinceMs: this.#context.clock.monotonicMs(),
+      blockedMs: undefined,
+    };
     this.#suspicions.set(peer, suspicion);
     return ({ id, raft }) => {
       if (raft.leader !== peer) return;
@@ -88,7 +103,7 @@ export class LeadershipTimeline {
     };
   }
 
-  /** The core of a group is about to be ordered to campaign by its leader. */
+  /** Records a TimeoutNow request from the leader. Call it before the request is delivered to the Raft core. */
   ordered({ id, raft }: RaftGroup, { from, term, cause, blockedMs }: TimeoutNow): void {
     if (raft.term !== term || raft.role === 'leader') return;
     const sinceMs = this.#context.clock.monotonicMs();
@@ -96,7 +111,10 @@ export class LeadershipTimeline {
     this.#endings.set(id, { cause, lastSignMs: undefined, sinceMs, blockedMs, previous });
   }
 
-  /** The core of a group is about to learn that its leader has given up; a suspicion of before stands. */
+  /**
+   * Records a leader's resignation. Call it before the Raft core is notified. If the leader was already suspected,
+   * the earlier timestamps are retained.
+   */
   resigned({ id, raft }: RaftGroup, leader: BrokerId, term: Term, cause: LeadershipCause): void {
     const known = this.#endings.get(id);
     if (known?.previous.leader === leader && known.previous.term === term) {
@@ -108,7 +126,7 @@ export class LeadershipTimeline {
     }
   }
 
-  /** A group went through the loop: one that follows somebody has a leader. */
+  /** Discards the pending leader change of a Raft group that now follows another leader. */
   groupAdvanced({ id, raft }: RaftGroup): void {
     if (this.#endings.size > 0 && raft.role === 'follower' && raft.leader !== undefined) {
       this.#endings.delete(id);
@@ -120,7 +138,10 @@ export class LeadershipTimeline {
     this.#awaitWrite.delete(group);
   }
 
-  /** This broker leads a group and has just committed in its term: how it came about. */
+  /**
+   * Returns the cause and timings of the leader change. Call it when this broker commits its first entry as the new
+   * leader.
+   */
   began({ id, raft }: RaftGroup): LeadershipReport {
     const { self, clock } = this.#context;
     const nowMs = clock.monotonicMs();
@@ -147,7 +168,10 @@ export class LeadershipTimeline {
     };
   }
 
-  /** A record of a client was acknowledged. Defined for the first one of a leadership, if it came in time. */
+  /**
+   * Records an acknowledged client write. Returns a report only for the first write of a term, and only within
+   * `FIRST_WRITE_MS_MAX`.
+   */
   acknowledged(group: GroupId, term: number): FirstWriteReport | undefined {
     if (this.#awaitWrite.size === 0) return undefined;
     const nowMs = this.#context.clock.monotonicMs();
@@ -165,7 +189,7 @@ export class LeadershipTimeline {
     }
   }
 
-  /** This broker led before, and gave up itself. */
+  /** Returns this broker's own resignation as the cause, if this broker was the previous leader. */
   #resignation(
     { resignation }: RaftGroup['raft'],
     previous: PreviousLeader | undefined,
@@ -175,7 +199,10 @@ export class LeadershipTimeline {
     return { cause, lastSignMs: undefined, sinceMs, blockedMs: undefined };
   }
 
-  /** The core may have heard its leader without a link that was up. */
+  /**
+   * Returns the link failure of the previous leader, if any. The Raft core may have followed that leader while its
+   * link was already down.
+   */
   #suspicionOf(previous: PreviousLeader | undefined): Suspicion | undefined {
     return previous && this.#suspicions.get(previous.leader);
   }
@@ -192,7 +219,7 @@ function causeOf(
   return announced === undefined && recoveredTerm > 0 ? 'RESTARTED' : 'UNKNOWN';
 }
 
-/** The newest leader of those that led before `term`. */
+/** Returns the most recent of the given leaders whose term is lower than `term`. */
 function newest(
   term: number,
   ...leaders: readonly (PreviousLeader | undefined)[]

@@ -1,6 +1,7 @@
 /**
- * Streams the history of leadership to whoever watches it. A watch is a position in the history, which is its
- * buffer: a watcher that takes nothing holds up nobody, and ends when what it has not seen is dropped.
+ * Streams the leadership history to watchers. A watch is only a position in the history and has no buffer of its
+ * own, so a slow watcher does not block others. The watch fails if changes that it has not received are trimmed
+ * from the history.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -8,34 +9,37 @@ import type { ClusterChange } from '../../cluster/cluster-types.js';
 import type { LeadershipChange } from '../../cluster/leadership-change.js';
 import type { LeadershipHistoryView } from '../../cluster/leadership-history.js';
 
-/** Watches of the history of leadership that one broker serves. */
+/** Maximum number of concurrent leadership watches per broker. */
 const LEADERSHIP_WATCHES_MAX = 1_000;
 
-/** Where a watch sends what it has. */
+/** The destination of a watch's events. */
 export interface WatchSink {
-  /** True while nothing more should be sent; call `resume` of the watch once that is over. */
+  /** Whether the sink is applying backpressure. Call `Watch.resume` when the sink can accept events again. */
   readonly isFull: boolean;
   changed(change: LeadershipChange): void;
-  /** The watch is over; nothing follows. */
+  /** Called when the watch fails. No further events follow. */
   ended(error: BellwetherError): void;
 }
 
 export interface WatchRequest {
-  /** Empty for all. */
+  /** Topics to watch. An empty list selects all topics. */
   readonly topics: readonly string[];
-  /** Undefined to begin with what comes next. */
+  /** Sequence number after which to start. If undefined, only new changes are sent. */
   readonly afterSequence: number | undefined;
 }
 
-/** A watch under way. */
+/** An active leadership watch. */
 export interface Watch {
-  /** Where it began: nothing up to this sequence follows. */
+  /** Start position of the watch. Only changes with a higher sequence number are sent. */
   readonly position: number;
-  /** The newest change that there was then; below `position` for a watch of what is far ahead. */
+  /**
+   * Latest sequence number when the watch was created. It is lower than `position` if the watch starts ahead of
+   * this broker's history.
+   */
   readonly lastSequence: number;
-  /** Sends what has come about, as far as the sink takes it. The first call begins the watch. */
+  /** Sends pending changes until the sink is full. The first call starts the watch. */
   resume(): void;
-  /** Ends it without a word. */
+  /** Stops the watch without notifying the sink. */
   stop(): void;
 }
 
@@ -43,7 +47,7 @@ interface Watcher {
   readonly topics: ReadonlySet<string>;
   readonly sink: WatchSink;
   readonly position: number;
-  /** The last change that was sent or passed over. */
+  /** Sequence number of the last change that was sent or filtered out. */
   sequence: number;
 }
 
@@ -61,10 +65,10 @@ export class LeadershipWatches {
   }
 
   /**
-   * Begins a watch, behind `afterSequence` or behind what there is now. A position that the history has not come
-   * to is good: another broker may be ahead.
+   * Creates a watch that starts after `afterSequence`, or after the latest change by default. A position beyond the
+   * local history is valid, because the client may have received it from a broker with newer metadata.
    *
-   * @throws BellwetherError HISTORY_TRIMMED, TOO_MANY_WATCHES, and what `end` was given
+   * @throws BellwetherError HISTORY_TRIMMED, TOO_MANY_WATCHES, or the error that was passed to `end`
    */
   watch({ topics, afterSequence }: WatchRequest, sink: WatchSink): Watch {
     if (this.#over !== undefined) throw this.#over;
@@ -86,7 +90,7 @@ export class LeadershipWatches {
     };
   }
 
-  /** Takes in what group 0 has applied. */
+  /** Sends newly applied leader changes to the watchers. */
   changed(changes: readonly ClusterChange[]): void {
     for (const change of changes) {
       if (change.kind !== 'leadershipRecorded') continue;
@@ -97,19 +101,19 @@ export class LeadershipWatches {
     }
   }
 
-  /** Another state took the place of the one before. */
+  /** Sends pending changes to the watchers after the cluster metadata was restored from a snapshot. */
   restored(): void {
     for (const watcher of [...this.#watchers]) this.#send(watcher);
   }
 
-  /** Ends all watches, and those to come: the broker stops. */
+  /** Fails all current and future watches with `error`. Called when the broker stops. */
   end(error: BellwetherError): void {
     this.#over = error;
     for (const { sink } of this.#watchers) sink.ended(error);
     this.#watchers.clear();
   }
 
-  /** What became known later of a change that was sent already; a sink that is full can do without. */
+  /** Resends a change that was updated after the watcher received it. The update is skipped if the sink is full. */
   #update({ topics, sink, position, sequence }: Watcher, change: LeadershipChange): void {
     if (change.sequence <= position || change.sequence > sequence || sink.isFull) return;
     if (topics.size === 0 || topics.has(change.topic)) sink.changed(change);
@@ -132,15 +136,15 @@ export class LeadershipWatches {
   }
 }
 
-/** The oldest position that is left, ready to be pasted. */
+/** Returns the part of an error message that shows how to restart the watch from the oldest available position. */
 function goOn(trimmed: number): string {
-  return `all behind ${String(trimmed)} are kept: watch --after ${String(trimmed)} (after_sequence ${String(trimmed)})`;
+  return `restart the watch after sequence number ${String(trimmed)}: watch --after ${String(trimmed)} (after_sequence ${String(trimmed)})`;
 }
 
 function historyTrimmed(position: number, trimmed: number): BellwetherError {
   return new BellwetherError(
     'HISTORY_TRIMMED',
-    `changes behind ${String(position)} are dropped; ${goOn(trimmed)}`,
+    `the leadership history has been trimmed past sequence number ${String(position)}; ${goOn(trimmed)}`,
     { metadata: { after_sequence: String(position), trimmed_sequence: String(trimmed) } },
   );
 }
@@ -148,14 +152,14 @@ function historyTrimmed(position: number, trimmed: number): BellwetherError {
 function tooSlow(sequence: number, trimmed: number): BellwetherError {
   return new BellwetherError(
     'WATCH_TOO_SLOW',
-    `the watch has come to ${String(sequence)}, and changes behind it are dropped meanwhile; ${goOn(trimmed)}`,
+    `the watch fell behind at sequence number ${String(sequence)}, and the next changes have been trimmed; ${goOn(trimmed)}`,
     { metadata: { sequence: String(sequence), trimmed_sequence: String(trimmed) } },
   );
 }
 
 function tooManyWatches(): BellwetherError {
   const max = String(LEADERSHIP_WATCHES_MAX);
-  return new BellwetherError('TOO_MANY_WATCHES', `this broker serves ${max} watches already`, {
+  return new BellwetherError('TOO_MANY_WATCHES', `this broker has reached its limit of ${max} watches`, {
     metadata: { watches_max: max },
   });
 }

@@ -1,6 +1,6 @@
 /**
- * How this broker came to lead what it leads, told to the cluster: times each change, has it recorded in the
- * replicated history, and streams that history to whoever watches.
+ * Maintains the leadership history: measures each leader change that this broker wins, records it in the replicated
+ * history, and streams the history to watchers.
  */
 
 import type { LeadershipReport } from '../../cluster/leadership-change.js';
@@ -22,7 +22,7 @@ export interface LeadershipContext extends RecorderContext, Pick<TimelineContext
   history(): LeadershipHistoryView;
 }
 
-/** What of a broker is needed here. */
+/** The subset of `Broker` that the leadership history depends on. */
 export interface LeadershipOwner extends Submitter {
   readonly isServing: boolean;
   readonly metrics: BrokerMetrics;
@@ -64,7 +64,7 @@ export class Leadership {
     this.#recorder = new LeadershipRecorder(context);
   }
 
-  /** This broker leads a group, and has committed in its term for the first time. */
+  /** Records a leader change. Called when this broker commits its first entry as the new leader of a Raft group. */
   began(group: RaftGroup): LeadershipReport {
     const report = this.timeline.began(group);
     this.#metrics.ledBy(report);
@@ -72,13 +72,13 @@ export class Leadership {
     return report;
   }
 
-  /** A record of a client was acknowledged. */
+  /** Records an acknowledged client write, in order to measure the time to a new leader's first write. */
   acknowledged(group: GroupId, term: number): void {
     const report = this.timeline.acknowledged(group, term);
     if (report !== undefined) this.#recorder.wroteFirst(report);
   }
 
-  /** A leader says that it leads no more, while its broker lives on. */
+  /** Records the resignation of a leader whose broker is still running. */
   resigned(group: RaftGroup, from: string, { term, resigned }: LeaderAnnouncement): void {
     if (resigned !== undefined) this.timeline.resigned(group, from, term, resigned);
   }

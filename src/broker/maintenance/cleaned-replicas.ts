@@ -1,6 +1,7 @@
 /**
- * How far all replicas of a partition were cleaned. A tombstone may go only where none of them has anything left that it
- * deletes: a replica that lags, or one that is new and copies what another has, would keep that for ever.
+ * Determines how far all replicas of a partition have been compacted. A tombstone may be removed only after every
+ * replica has removed the records that it deletes. Otherwise a lagging replica, or a new replica that copies one,
+ * would retain those records forever.
  */
 
 import type { BrokerId, LogIndex } from '../../raft/types.js';
@@ -9,10 +10,10 @@ import { LIMITS } from '../base/limits.js';
 import type { PeerTransport, ReplicaCleaning } from '../base/peer-port.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
 
-/** How long a replica may take to tell how far it was cleaned. */
+/** Timeout for requesting a replica's log compaction progress. */
 const CLEANING_ANSWER_MS_MAX = 2_000;
 
-/** What this broker's replica tells of itself. */
+/** Returns the log compaction progress of the local replica. */
 export function cleaningOf({ raft, log }: RaftGroup): ReplicaCleaning {
   const members = [raft.membership, raft.newestMembership.membership].flatMap(({ voters, learners }) => [
     ...voters,
@@ -22,9 +23,10 @@ export function cleaningOf({ raft, log }: RaftGroup): ReplicaCleaning {
 }
 
 /**
- * Asks every broker that any of them names. Whoever is added later copies what was cleaned by now.
+ * Returns the log index up to which all replicas are compacted. Queries every broker that any replica lists as a
+ * member. A replica that is added later copies a log that is already compacted to that index.
  *
- * @returns 0 when one of them does not answer.
+ * @returns 0 if any replica does not respond.
  */
 export async function cleanedEverywhere(
   group: RaftGroup,
@@ -40,7 +42,7 @@ export async function cleanedEverywhere(
     const answer = transport.readCleaning(member, group.id, CLEANING_ANSWER_MS_MAX);
     const cleaning = await answer.catch(() => undefined);
     everywhere = Math.min(everywhere, cleaning?.cleanedIndex ?? 0);
-    // A set that grows while it is walked through is walked through to its end.
+    // The enclosing loop also visits members that are added to the set during iteration.
     for (const other of cleaning?.members ?? []) members.add(other);
   }
   return asLogIndex(everywhere);

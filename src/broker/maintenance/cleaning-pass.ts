@@ -1,8 +1,9 @@
 /**
- * Cleans the segments of one partition once: of the records with the same key the last one stays, at its offset.
+ * One log compaction pass over a partition. It retains the latest record for each key, at its original offset.
  *
- * As Kafka's cleaner it reads what is new first, and notes the last offset of each key there. Then it writes all segments anew,
- * the oldest first, without the records that have a later one. It works in small pieces and rests after each.
+ * Like Kafka's log cleaner, the pass first reads the dirty part of the log to build a map from each key to its
+ * latest offset. It then rewrites the segments, oldest first, without the superseded records. It works in small
+ * chunks and pauses after each one.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -27,36 +28,39 @@ import { type CleaningPlan, isRetained, joinedSegments } from './cleaning-plan.j
 import { KeyOffsets } from './key-offsets.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
 
-/** Keys that one pass of the log cleaner tells apart, in 24 MiB. No less than a batch may have records. */
+/**
+ * Maximum number of keys in the offset map of one pass, which then uses 24 MiB. Must be at least the maximum number
+ * of records in a batch.
+ */
 const CLEANED_KEYS_MAX = 786_432;
-/** Bytes that it reads at a time, and records that it looks at in one turn of the event loop. */
+/** Number of bytes that the log cleaner reads at a time. */
 const CLEANING_PIECE_BYTES = 65_536;
-/** Bytes that it reads at a time, and records that it looks at in one turn of the event loop. */
+/** Number of records that the log cleaner processes in one event loop iteration. */
 const CLEANING_TURN_RECORDS = 512;
 
 export interface CleaningTools {
   readonly decompress: Decompress;
   readonly compress: Compress | undefined;
   readonly wallMs: () => number;
-  /** Lets others have their turn; rejects when the broker stops. */
+  /** Pauses the cleaner so that other work can run. Rejects if the broker stops. */
   readonly rest: () => Promise<void>;
-  /** Resolves once this many more bytes may be written; rejects when the broker stops. */
+  /** Resolves when there is enough disk space to write `bytes` more bytes. Rejects if the broker stops. */
   readonly room: (bytes: number) => Promise<void>;
 }
 
-/** A replica of a partition, as far as it matters here. */
+/** The subset of a partition replica that the log cleaner depends on. */
 export interface Cleanable {
   readonly log: PartitionLog;
   readonly group: Pick<RaftGroup, 'log' | 'isDropped'>;
 }
 
-/** What stays of some entries. */
+/** Total size and maximum timestamp of the record batches that a rewrite retains. */
 interface Left {
   bytes: number;
   maxTimestampMs: number;
 }
 
-/** A record in a batch. */
+/** The fields of a record that the log cleaner needs. */
 interface Seen {
   readonly key: Uint8Array | undefined;
   readonly isTombstone: boolean;
@@ -70,10 +74,10 @@ export class CleaningPass {
   readonly #config: TopicConfig;
   readonly #tools: CleaningTools;
   readonly #keys: KeyOffsets;
-  /** Tombstones up to here are needed by no replica. */
+  /** Log index up to which all replicas are compacted, so that no replica needs the tombstones up to it. */
   readonly #deletedTo: LogIndex;
 
-  /** @param keysMax No less than a batch may have records. */
+  /** @param keysMax Capacity of the offset map. Must be at least the maximum number of records in a batch. */
   constructor(
     host: Cleanable,
     config: TopicConfig,
@@ -89,7 +93,10 @@ export class CleaningPass {
     this.#keys = new KeyOffsets(Math.min(keysMax, highWatermark - firstOffset + 1));
   }
 
-  /** Ends early when the log changes under it, or when it knows as many keys as it may: the next pass goes on. */
+  /**
+   * Runs the pass. It stops early if the log changes concurrently or the offset map is full, and the next pass
+   * continues from there.
+   */
   async run(plan: CleaningPlan): Promise<void> {
     const last = plan.segments.at(-1)?.last ?? plan.cleanedTo;
     const upTo = await this.#readKeys(plan.cleanedTo, last);
@@ -100,7 +107,10 @@ export class CleaningPass {
     }
   }
 
-  /** Notes the last offset of each key behind an entry. Returns up to which one it knows them. */
+  /**
+   * Adds the latest offset of each key after index `afterIndex` to the offset map. Returns the last log index that
+   * the map covers.
+   */
   async #readKeys(behind: LogIndex, last: LogIndex): Promise<LogIndex> {
     let upTo = behind;
     for await (const { entries, next } of this.#pieces(asLogIndex(behind + 1), last)) {
@@ -117,7 +127,10 @@ export class CleaningPass {
     return upTo;
   }
 
-  /** Writes segments anew, as one. False when they are gone, or were cut, meanwhile. */
+  /**
+   * Rewrites the given segments as one compacted segment. Returns false if they were deleted or truncated in the
+   * meantime.
+   */
   async #clean(old: readonly Segment[], upTo: LogIndex, nowMs: number): Promise<boolean> {
     const [first, last] = [old[0], old.at(-1)];
     if (first === undefined || last === undefined) return true;
@@ -139,7 +152,7 @@ export class CleaningPass {
     return isDone;
   }
 
-  /** Copies what stays. Undefined when the log changed meanwhile. */
+  /** Copies the retained entries to the new segment. Returns undefined if the log changed in the meantime. */
   async #copy(
     rewrite: SegmentRewrite,
     first: LogIndex,
@@ -162,13 +175,15 @@ export class CleaningPass {
     return copiedTo === last ? left : undefined;
   }
 
-  /** Whether the log still has what was committed up to this entry. */
+  /** Returns whether the replica still exists and its log still contains index `last`. */
   #isWhole(last: LogIndex): boolean {
     const { group } = this.#host;
     return !group.isDropped && group.log.lastIndex >= last && group.log.firstIndex <= last;
   }
 
-  /** The entries that there are from `first` to `last`, or until the log changes, a few at a time, with a rest after each. */
+  /**
+   * Reads the entries from `first` to `last` in chunks and pauses after each chunk. Stops early if the log changes.
+   */
   async *#pieces(first: LogIndex, last: LogIndex): AsyncGenerator<Stretch, void, undefined> {
     const { log } = this.#host.group;
     let next = first;
@@ -182,7 +197,7 @@ export class CleaningPass {
     }
   }
 
-  /** What stays of an entry; undefined for nothing. */
+  /** Returns the entry without its obsolete records, or undefined if the whole entry can be removed. */
   async #restOf(entry: Entry, dropsTombstones: boolean): Promise<Entry | undefined> {
     if (entry.kind !== ENTRY_KIND.RECORD_BATCH) return isNeeded(this.#host.log, entry) ? entry : undefined;
     const header = readBatchHeader(entry.payload);
@@ -202,7 +217,10 @@ export class CleaningPass {
     return { ...entry, payload: await this.#packed(entry.payload, header, joined(records, spans), facts) };
   }
 
-  /** The rest of a batch that was compressed is compressed again, where that makes it smaller. */
+  /**
+   * Rebuilds a batch from its retained records. A batch that was compressed is recompressed if that makes it
+   * smaller.
+   */
   async #packed(
     batch: Uint8Array,
     { compression }: BatchHeader,
@@ -216,8 +234,9 @@ export class CleaningPass {
   }
 
   /**
-   * Tells of each record of a batch, some at a time. Returns the records as they stand uncompressed; undefined for a batch that
-   * cannot be read, of which it tells nothing: the first release took any bytes that said they were compressed.
+   * Calls `visit` for each record of a batch and returns the uncompressed records. For an unreadable batch, returns
+   * undefined without calling `visit`. Such batches can exist because the first release did not validate compressed
+   * batches.
    */
   async #look({ payload }: Entry, see: (record: Seen) => void): Promise<Uint8Array | undefined> {
     const header = readBatchHeader(payload);

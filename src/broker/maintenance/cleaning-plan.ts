@@ -1,6 +1,6 @@
 /**
- * What of a partition's segments is to be cleaned, and whether that is worth it: as Kafka's log cleaner decides. The newest
- * segment is left alone.
+ * Selects the segments of a partition to compact and decides, like Kafka's log cleaner, whether the dirty ratio
+ * justifies a pass. The active segment is never compacted.
  */
 
 import type { TopicConfig } from '../../cluster/topic-config.js';
@@ -8,9 +8,9 @@ import type { LogIndex } from '../../raft/types.js';
 import { cleanedIndex, type Segment } from '../../storage/format/segment.js';
 
 export interface CleaningPlan {
-  /** Oldest first, each behind the one before. */
+  /** Consecutive segments to compact, oldest first. */
   readonly segments: readonly Segment[];
-  /** What is behind this entry was not looked at yet. */
+  /** Last log index of the clean part of the log. Later entries are dirty. */
   readonly cleanedTo: LogIndex;
 }
 
@@ -22,9 +22,11 @@ type CleaningConfig = Pick<
 const PERCENT = 100;
 
 /**
+ * Plans a log compaction pass.
+ *
  * @param stored All segments of the log.
- * @param last Entries up to here are committed, and all that segments have of them is on the disk.
- * @returns Undefined while it would gain too little.
+ * @param last Highest log index that is both committed and durably stored in a segment.
+ * @returns Undefined if the dirty ratio is below `min_cleanable_dirty_percent`.
  */
 export function cleaningPlan(
   stored: readonly Segment[],
@@ -46,8 +48,9 @@ export function cleaningPlan(
 }
 
 /**
- * Whether the tombstones of a segment stay, whatever they delete: a reader that began before they were written needs them. They
- * do for a while after what they delete was cleaned away.
+ * Returns whether a segment's tombstones must be retained for consumers that started reading before the tombstones
+ * were written. Tombstones are retained for `delete_retention_ms` after the records that they delete have been
+ * removed.
  */
 export function isRetained(
   { cleaned }: Segment,
@@ -58,9 +61,10 @@ export function isRetained(
 }
 
 /**
- * Segments that become one: small neighbours. Those whose tombstones are still retained stay apart, each with its own time.
+ * Groups small adjacent segments so that each group can be merged into one segment. A segment with retained
+ * tombstones is not merged, because it has its own tombstone expiry time.
  *
- * @param upTo Those that begin behind this entry are left alone.
+ * @param upTo Segments that start after this log index are excluded.
  */
 export function joinedSegments(
   { segments, cleanedTo }: CleaningPlan,

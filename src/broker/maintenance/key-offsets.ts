@@ -1,21 +1,21 @@
 /**
- * The last offset of each key in a stretch of a log: Kafka's offset map. It has room for a number of keys, and takes 24 bytes for
- * each, however long it is.
+ * The log cleaner's offset map: a fixed-capacity hash table from each key to its latest offset, as in Kafka. Each
+ * slot uses 24 bytes regardless of the key's length.
  *
- * A key is known by 16 bytes of its SHA-256: nobody can make two keys that are taken for one.
+ * Keys are identified by the first 16 bytes of their SHA-256 digest, so crafting a collision is infeasible.
  */
 import { hash } from 'node:crypto';
 
 const DIGEST_WORDS = 4;
 const WORD_BYTES = 4;
-/** At least every fourth slot is free: fewer make searches long. */
+/** Limits the load factor to 75%, because a fuller table makes linear probing slow. */
 const KEYS_PER_FREE_SLOT = 3;
 
 export class KeyOffsets {
   readonly #keysMax: number;
   readonly #slots: number;
   readonly #digests: Uint32Array;
-  /** One more than the offset; 0 where there is no key. */
+  /** The latest offset plus one for each slot. 0 marks an empty slot. */
   readonly #ends: Float64Array;
   #count = 0;
 
@@ -26,12 +26,12 @@ export class KeyOffsets {
     this.#ends = new Float64Array(this.#slots);
   }
 
-  /** Whether this many more keys have a place. */
+  /** Returns whether the map has capacity for `keys` more keys. */
   hasRoomFor(keys: number): boolean {
     return this.#count + keys <= this.#keysMax;
   }
 
-  /** Offsets of a key must rise. */
+  /** Stores the latest offset of a key. Offsets for a key must be added in increasing order. */
   put(key: Uint8Array, offset: number): void {
     const digest = digestOf(key);
     const slot = this.#slotOf(digest);
@@ -44,12 +44,12 @@ export class KeyOffsets {
     this.#ends[slot] = offset + 1;
   }
 
-  /** Whether a later record than the one at `offset` has the key. */
+  /** Returns whether the key has a record with a higher offset than `offset`. */
   isLater(key: Uint8Array, offset: number): boolean {
     return (this.#ends[this.#slotOf(digestOf(key))] ?? 0) > offset + 1;
   }
 
-  /** Where the key is, or would be put. */
+  /** Returns the slot that holds the digest, or the empty slot in which to insert it. */
   #slotOf(digest: Buffer): number {
     let slot = digest.readUInt32LE(0) & (this.#slots - 1);
     while (this.#ends[slot] !== 0 && !this.#holds(slot, digest)) slot = (slot + 1) & (this.#slots - 1);

@@ -1,6 +1,7 @@
 /**
- * Cleans the partitions of compacted topics, one at a time: every replica for itself, as in Kafka, so that nothing is sent for
- * it. What a replica lacks of another was replaced, or deleted, by what both have or will have.
+ * The log cleaner: compacts the partitions of compacted topics, one at a time. As in Kafka, each replica compacts
+ * its own log, so compaction causes no replication traffic. Replicas may differ only in records that are superseded
+ * or deleted by a later record that all replicas have or will receive.
  */
 
 import type { ClusterState } from '../../cluster/cluster-state.js';
@@ -16,14 +17,19 @@ import { LIMITS } from '../base/limits.js';
 import type { PartitionHost } from '../partition/partition-host.js';
 import type { Partitions } from '../partition/partitions.js';
 
-/** After each piece it rests for this many times as long as that took. */
+/**
+ * Ratio of pause time to work time. After each chunk, the cleaner pauses for this multiple of the time that the
+ * chunk took.
+ */
 const CLEANING_RESTS = 2;
-/** Bytes of segments that it has written anew, and that are on the disk until the next checkpoint; it waits beyond. */
+/**
+ * Maximum size of replaced segments that remain on disk until the next checkpoint. At this limit the cleaner waits.
+ */
 const CLEANED_BYTES_MAX = 268_435_456;
-/** Pause between two looks at whether there is room. */
+/** Interval between checks for free disk space while the cleaner is waiting for it. */
 const CLEANING_ROOM_LOOK_MS = 1_000;
 
-/** What of a broker is needed here. */
+/** The broker components that the log cleaner depends on. */
 export interface CleanerContext extends Pick<
   BrokerParts,
   'clock' | 'journal' | 'transport' | 'decompress' | 'compress' | 'log'
@@ -34,7 +40,7 @@ export interface CleanerContext extends Pick<
   failed(error: unknown): void;
 }
 
-/** The broker stops. */
+/** Thrown to interrupt the cleaner when the broker stops. */
 class Stopped extends Error {}
 
 export class LogCleaner {
@@ -43,11 +49,11 @@ export class LogCleaner {
   readonly #intervalMs: number;
   readonly #tools: CleaningTools;
   #workedSinceMs = 0;
-  /** Ends the wait that is under way. */
+  /** Interrupts the current wait. */
   #wake: (() => void) | undefined;
   #isStopped = false;
 
-  /** @param intervalMs From the end of one round over all partitions to the next. */
+  /** @param intervalMs Delay between the end of one round over all partitions and the start of the next. */
   constructor(context: CleanerContext, partitions: Partitions, intervalMs: number = LIMITS.retentionCheckMs) {
     const { clock, decompress = () => Promise.resolve(undefined), compress } = context;
     this.#context = context;
@@ -104,11 +110,15 @@ export class LogCleaner {
       const deletedTo = mayDelete ? await this.#cleanedEverywhere(host) : asLogIndex(0);
       await new CleaningPass(host, config, deletedTo, this.#tools).run(plan);
       const bytes = bytesOf(segmentsUpTo(host, plan.segments.at(-1)?.last ?? last));
-      this.#context.log('cleaned a partition', { topic, partition, bytesBefore: before, bytes });
+      this.#context.log('compacted a partition', { topic, partition, bytesBefore: before, bytes });
     } catch (error) {
       if (!(error instanceof BellwetherError)) throw error;
-      // Nothing is lost by it: what was there is there, and the next round begins anew.
-      this.#context.log('a partition was not cleaned', { topic, partition, error: error.message }, 'warn');
+      // No data is lost: the original segments remain, and the next round retries.
+      this.#context.log(
+        'log compaction failed for a partition',
+        { topic, partition, error: error.message },
+        'warn',
+      );
     }
   }
 
@@ -116,18 +126,21 @@ export class LogCleaner {
     return cleanedEverywhere(group, this.#context.self, this.#context.transport);
   }
 
-  /** For longer than it worked, so that neither the disk nor the event loop is busy with it. */
+  /** Pauses for longer than the cleaner just worked, so that it does not monopolize the disk or the event loop. */
   async #rest(): Promise<void> {
     const workedMs = this.#context.clock.monotonicMs() - this.#workedSinceMs;
     await this.#wait(workedMs * CLEANING_RESTS);
     this.#workedSinceMs = this.#context.clock.monotonicMs();
   }
 
-  /** What was written anew is on the disk twice until the next checkpoint. */
+  /**
+   * Waits until there is disk space to rewrite `bytes` bytes. The old and new segments both stay on disk until the
+   * next checkpoint.
+   */
   async #room(bytes: number): Promise<void> {
     const { journal, space } = this.#context;
     const isLarge = (): boolean => journal.replacedBytes >= CLEANED_BYTES_MAX;
-    // Half of the reserve may be taken for it: where only cleaning makes room, it must be able to begin.
+    // The cleaner may use half of the disk reserve, because compaction may be the only way to free space.
     const isShort = (): boolean => space.freeBytes - bytes < space.keptBytes / 2;
     while (isLarge() || isShort()) {
       if (journal.replacedBytes > 0) journal.makeRoom();
@@ -136,7 +149,7 @@ export class LogCleaner {
     this.#workedSinceMs = this.#context.clock.monotonicMs();
   }
 
-  /** @throws Stopped */
+  /** Waits for `ms` milliseconds. Throws `Stopped` if the broker stops. */
   async #wait(ms: number): Promise<void> {
     if (!this.#isStopped) {
       await new Promise<void>((resolve) => {

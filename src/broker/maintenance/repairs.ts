@@ -1,6 +1,6 @@
 /**
- * Has what is damaged in the segments of this broker written again, as other replicas have it: when a read meets the
- * damage, and when the scrub does (scrub.ts). Readers wait for it, and are given what stood there.
+ * Repairs corrupt segments by copying the affected entries from other replicas. A repair starts when a read or the
+ * scrub (scrub.ts) detects corruption. Readers wait for the repair and then receive the restored data.
  */
 
 import type { ClusterState } from '../../cluster/cluster-state.js';
@@ -19,29 +19,32 @@ import type { RaftGroup } from '../multiraft/raft-group.js';
 import type { PeerTransport } from '../base/peer-port.js';
 import { DamagedSegmentError } from '../../storage/format/damaged-segment-error.js';
 
-/** Bytes of entries that one broker asks of another at a time to mend a segment, and how long that may take. */
+/** Timeout for reading entries from another replica to repair a segment. */
 const REPAIR_ANSWER_MS_MAX = 2_000;
 
-/** What of a broker is needed here. */
+/** The broker components that segment repair depends on. */
 export interface RepairsContext {
   readonly self: BrokerId;
   readonly transport: Pick<PeerTransport, 'readEntries'>;
-  /** The log of a group, and the other brokers that have it; undefined when it is not here. */
+  /** Returns the local replica of a Raft group, or undefined if this broker has none. */
   replica(id: GroupId): Replica | undefined;
-  /** True for a broker that is alive, and of a release that can be asked. */
+  /** Returns whether the broker is reachable and runs a release that supports repair requests. */
   canAsk(broker: BrokerId): boolean;
   log(message: string, facts: Readonly<Record<string, unknown>>, level: 'warn'): void;
 }
 
-/** What this broker has of a group. */
+/** The local log of a Raft group and the brokers from which it can be repaired. */
 export interface Replica {
   readonly log: GroupLog;
   readonly voters: readonly BrokerId[];
-  /** Each replica cleans its segments by itself: others may have less there. */
+  /**
+   * Whether the topic is compacted. Replicas compact independently, so another replica's entries may contain fewer
+   * records.
+   */
   readonly isCompacted?: boolean;
 }
 
-/** @param found The group, or what the disk holds of it while it is not made. */
+/** @param found The Raft group, or its recovered state if the group has not been created yet. */
 export function replicaOf(
   id: GroupId,
   { log, raft }: Pick<RaftGroup, 'log'> & Partial<Pick<RaftGroup, 'raft'>>,
@@ -65,10 +68,10 @@ export class Repairs {
   }
 
   /**
-   * Mends the stretch in which a read has met damage. One at a time in each group: a call that comes meanwhile waits for that
-   * one, and reads again.
+   * Repairs the range in which a read detected corruption. Each Raft group runs one repair at a time. A concurrent
+   * caller waits for that repair and then retries its read.
    *
-   * @throws DamagedSegmentError, as given, when no other replica has what stood there.
+   * @throws DamagedSegmentError the original error, if no other replica has the affected entries.
    */
   mend(group: GroupId, damage: DamagedSegmentError): Promise<void> {
     const underWay = this.#underWay.get(group);
@@ -84,14 +87,15 @@ export class Repairs {
     if (replica?.log.repair === undefined) throw damage;
     if (place === undefined) await replica.log.repair.samples(segment, segment.first);
     else await this.entries(replica, segment, place);
-    this.#context.log('mended a damaged segment', { group, damage: damage.message }, 'warn');
+    this.#context.log('repaired a corrupt segment', { group, damage: damage.message }, 'warn');
   }
 
   /**
-   * Checks a stretch of a segment's entries, and mends what is damaged.
+   * Verifies a range of a segment's entries and repairs any corruption in it.
    *
-   * @returns Where the next stretch begins; undefined at the end of the segment, or when it is gone.
-   * @throws DamagedSegmentError when no other replica has what stood there.
+   * @returns The start of the next range, or undefined if the end of the segment was reached or the segment no
+   * longer exists.
+   * @throws DamagedSegmentError if no other replica has the affected entries.
    */
   async entries(replica: Replica, segment: Segment, place: FramePlace): Promise<FramePlace | undefined> {
     const { repair, stored } = replica.log;
@@ -100,7 +104,8 @@ export class Repairs {
     try {
       return await repair?.entries(segment, place, fetch);
     } catch (error) {
-      // Among frames of others nobody may know any more where that of the entry was.
+      // A journal file that serves as a segment also contains other groups' frames, so the corrupt entry's position
+      // may be unknown.
       const mayMove = mayDiffer || segment.journal !== undefined;
       if (!(error instanceof DamagedSegmentError) || !mayMove) throw error;
       await this.#writeAnew(replica, segment, error);
@@ -108,7 +113,10 @@ export class Repairs {
     }
   }
 
-  /** Has a whole segment replaced by what another replica has: its entries need not be as long as those that stood there. */
+  /**
+   * Replaces a whole segment with entries from another replica. Unlike an in-place repair, this works if the
+   * entries differ in size.
+   */
   async #writeAnew(replica: Replica, segment: Segment, damage: DamagedSegmentError): Promise<void> {
     const { log } = replica;
     const rewrite = log.rewrite([segment]);
@@ -130,7 +138,10 @@ export class Repairs {
     if (!isDone && !segment.isRemoved) throw damage;
   }
 
-  /** What another replica has: the entry with the same index and the same term is the same everywhere. */
+  /**
+   * Fetches entries from another replica. Only entries whose index and term match the local log are used, because
+   * Raft guarantees that they are the same entries.
+   */
   async #fetch({ log, voters }: Replica, from: LogIndex): Promise<readonly Entry[]> {
     const { self, transport } = this.#context;
     const isOurs = ({ index, term }: Entry, i: number): boolean =>
@@ -140,7 +151,7 @@ export class Repairs {
       const entries = await transport
         .readEntries(peer, log.group, from, REPAIR_ANSWER_MS_MAX)
         .catch(() => []);
-      // It may have more than this broker, which was away.
+      // The peer's log may extend beyond the local log if this broker was offline.
       const end = entries.findIndex((entry, i) => !isOurs(entry, i));
       const ours = end < 0 ? entries : entries.slice(0, end);
       if (ours.length > 0) return ours;

@@ -1,9 +1,10 @@
 /**
- * Deletes the records that are older, or more, than their topics keep. The leader of a partition decides and
- * proposes a deletion; every replica deletes by its entry in the log, so all of them by the same offset.
+ * Enforces retention by deleting records that exceed their topic's age or size limit. The partition leader proposes
+ * a delete-records entry, so all replicas delete up to the same offset.
  *
- * One timer of the broker for all partitions: every interval it begins a pass, which looks at a bounded number of
- * them in a turn. A look costs nothing but memory reads, and a partition with nothing to delete sends nothing.
+ * One timer per broker starts a pass over all partitions at each interval, and the pass checks a bounded number of
+ * partitions per event loop iteration. A check only reads memory, and a partition with nothing to delete causes no
+ * network traffic.
  */
 
 import type { PartitionAssignment } from '../../cluster/cluster-types.js';
@@ -16,12 +17,12 @@ import { LIMITS } from '../base/limits.js';
 import type { PartitionHost } from '../partition/partition-host.js';
 import type { Partitions } from '../partition/partitions.js';
 
-/** Deletions of retention that one broker has under way at a time. */
+/** Maximum number of concurrent retention deletions per broker. */
 const RETENTION_DELETIONS_MAX = 64;
-/** Consumer groups past their retention that a partition deletes at a time. */
+/** Maximum number of consumer groups whose expired offsets a partition deletes in one pass. */
 const EXPIRED_GROUPS_MAX = 1_000;
 
-/** What of a broker is needed here. */
+/** The broker components that retention depends on. */
 export interface RetentionContext {
   readonly clock: Clock;
   state(): ClusterState;
@@ -32,13 +33,16 @@ export class Retention {
   readonly #context: RetentionContext;
   readonly #partitions: Partitions;
   readonly #intervalMs: number;
-  /** What is left to look at of the pass that runs. */
+  /** The partitions that the current pass has not checked yet. */
   #pass: Iterator<PartitionAssignment> | undefined;
-  /** Groups whose deletion is not committed yet. */
+  /** Raft groups with a deletion that is not committed yet. */
   readonly #deleting = new Set<GroupId>();
   #cancel: (() => void) | undefined;
 
-  /** @param intervalMs From the end of one pass to the next; `LIMITS.retentionCheckMs` where it is left out. */
+  /**
+   * @param intervalMs Delay between the end of one pass and the start of the next. Defaults to
+   * `LIMITS.retentionCheckMs`.
+   */
   constructor(
     context: RetentionContext,
     partitions: Partitions,
@@ -64,7 +68,7 @@ export class Retention {
     });
   }
 
-  /** Looks at the next partitions. True when the pass is over. */
+  /** Checks the next batch of partitions. Returns true if the pass is complete. */
   #turn(): boolean {
     this.#pass ??= this.#context.state().byGroup.values();
     for (let looks = 0; looks < LIMITS.retentionLooksMax; looks += 1) {
@@ -82,7 +86,7 @@ export class Retention {
   #look({ topic, group }: PartitionAssignment): void {
     const replica = this.#partitions.get(group);
     const nowMs = this.#context.clock.wallMs();
-    // At followers too: they may come to lead.
+    // Followers also record the time, because they may become the leader later.
     replica?.log.noteTime(nowMs);
     const config = this.#context.state().topics.get(topic)?.config;
     if (replica?.leads !== true || config === undefined || this.#deleting.has(group)) return;
@@ -100,7 +104,10 @@ export class Retention {
     void this.#delete(replica, before);
   }
 
-  /** Deletes what consumer groups have here that committed nothing since; the rest of many with the next pass. */
+  /**
+   * Deletes the offsets of consumer groups that have not committed since `sinceMs`. Groups beyond
+   * `EXPIRED_GROUPS_MAX` are left for the next pass.
+   */
   #expireOffsets(replica: PartitionHost, sinceMs: number): void {
     const expired = replica.log.consumerGroupsBefore(sinceMs, EXPIRED_GROUPS_MAX);
     if (expired.length === 0) return;
@@ -120,8 +127,11 @@ export class Retention {
     try {
       await replica.deleteRecords(before, LIMITS.defaultTimeoutMs);
     } catch (error) {
-      // Nothing is lost by it: the next pass, here or at the next leader, finds the same records.
-      this.#context.log('records past their retention were not deleted', { group, error: String(error) });
+      // The failure is harmless: the next pass, on this broker or on the next leader, retries the deletion.
+      this.#context.log('failed to delete records that exceed the retention limit', {
+        group,
+        error: String(error),
+      });
     } finally {
       this.#deleting.delete(group);
     }

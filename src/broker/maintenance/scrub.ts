@@ -1,6 +1,6 @@
 /**
- * Reads all segments of this broker now and then, slowly, so that damage is found and mended while other replicas still
- * have what stood there, and not by a reader.
+ * Periodically reads all segments on this broker at a throttled rate, so that corruption is detected and repaired
+ * before a consumer hits it and while other replicas still have the data.
  */
 
 import type { Segment } from '../../storage/format/segment.js';
@@ -8,18 +8,18 @@ import type { Clock } from '../base/clock.js';
 import type { Repairs, Replica } from './repairs.js';
 import { DamagedSegmentError } from '../../storage/format/damaged-segment-error.js';
 
-/** Pace at which the scrub reads segments. */
+/** Rate at which the scrub reads segments. */
 const SCRUB_BYTES_PER_SECOND = 4_194_304;
-/** From the start of a broker to its first scrub, and from the beginning of one to that of the next at least. */
+/** Delay between broker startup and the first scrub. */
 export const SCRUB_FIRST_MS = 60_000;
-/** From the start of a broker to its first scrub, and from the beginning of one to that of the next at least. */
+/** Default minimum interval between the starts of consecutive scrubs. */
 const SCRUB_PAUSE_MS = 86_400_000;
 
-/** What of a broker is needed here. */
+/** The broker components that the scrub depends on. */
 export interface ScrubContext {
   readonly clock: Clock;
   readonly repairs: Repairs;
-  /** All that this broker has. */
+  /** Returns all replicas on this broker. */
   replicas(): Iterable<Replica>;
   log(message: string, facts: Readonly<Record<string, unknown>>, level: 'warn'): void;
   failed(error: unknown): void;
@@ -31,7 +31,7 @@ export class Scrub {
   #cancel: (() => void) | undefined;
   #isStopped = false;
 
-  /** @param pauseMs From the beginning of one pass to that of the next, at least; a day where it is left out. */
+  /** @param intervalMs Minimum interval between the starts of consecutive scrubs. Defaults to one day. */
   constructor(context: ScrubContext, pauseMs: number = SCRUB_PAUSE_MS) {
     this.#context = context;
     this.#pauseMs = pauseMs;
@@ -62,7 +62,7 @@ export class Scrub {
 
   async #check(replica: Replica, segment: Segment): Promise<void> {
     try {
-      // What was deleted before the log begins is nowhere else either.
+      // Skip entries before the start of the log, because other replicas have deleted them too.
       let place = await replica.log.repair?.samples(segment, replica.log.firstIndex);
       while (place !== undefined && !segment.isRemoved) {
         const next = await this.#context.repairs.entries(replica, segment, place);
@@ -75,14 +75,14 @@ export class Scrub {
       if (!(error instanceof DamagedSegmentError)) throw error;
       const { message } = error;
       this.#context.log(
-        'a segment is damaged, and no other replica has what stood there',
+        'a segment is corrupt and cannot be repaired because no other replica has the affected entries',
         { message },
         'warn',
       );
     }
   }
 
-  /** Never resolves once the scrub was stopped. */
+  /** Waits for `ms` milliseconds. The promise never resolves after the scrub has been stopped. */
   #wait(ms: number): Promise<void> {
     return new Promise((resolve) => {
       if (!this.#isStopped) this.#cancel = this.#context.clock.schedule(ms, resolve);

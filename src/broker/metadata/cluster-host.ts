@@ -1,5 +1,6 @@
 /**
- * Group 0 on this broker: applies cluster commands, and appends them when this broker is the controller.
+ * This broker's replica of the metadata group (Raft group 0). It applies cluster commands, and appends them if this
+ * broker is the controller.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -29,23 +30,26 @@ import { checkSnapshotForm } from '../base/known-forms.js';
 import type { SubmitResult } from '../base/peer-port.js';
 import { append, committed, type Proposal } from '../multiraft/proposals.js';
 
-/** The cluster metadata's group. */
+/** ID of the Raft group that replicates the cluster metadata. */
 export const CLUSTER_GROUP = asGroupId(0);
 
-/** How errors name the cluster metadata. */
+/** The topic and partition that represent the metadata group in errors. */
 export const CLUSTER_SUBJECT = { topic: '__cluster', partition: 0 } as const;
 
-/** Longest time for which the controller waits until the live brokers have applied a change. */
+/** Maximum time that the controller waits for a metadata change to propagate to all live brokers. */
 const SPREAD_WAIT_MS = 500;
 
-/** A command for the log of group 0. */
+/** An encoded command for the metadata log. */
 export interface EncodedCommand {
   readonly payload: Uint8Array;
-  /** Wait until the live brokers have applied it. */
+  /** Whether to wait until all live brokers have applied the command. */
   readonly spreads: boolean;
 }
 
-/** False for what nobody acts on: a client goes on with any broker, whether it has that yet or not. */
+/**
+ * Returns whether a command must propagate to all live brokers before the response is sent. It need not if the
+ * client's next request does not depend on other brokers having applied it.
+ */
 export function spreads({ kind }: ClusterCommand): boolean {
   return kind !== 'recordLeadership' && kind !== 'takeProducerIds';
 }
@@ -55,15 +59,15 @@ interface IndexWaiter {
   resolve(): void;
 }
 
-/** Where the result of a command of this broker goes, once it is applied. */
+/** Receives the result of a command that this broker appended, after the command is applied. */
 interface ResultSlot {
   bytes: Uint8Array | undefined;
 }
 
-/** Told of the metadata as it changes. */
+/** A listener for cluster metadata changes. */
 export interface ClusterEvents {
   changed(changes: readonly ClusterChange[]): void;
-  /** Another state took the place of the one before: a snapshot of a later one. */
+  /** Called after the cluster metadata has been replaced by a newer snapshot. */
   restored(): void;
 }
 
@@ -71,7 +75,7 @@ export class ClusterHost implements GroupMachine {
   readonly #clock: Clock;
   readonly #log: ClusterLog;
   readonly #events: ClusterEvents;
-  /** By index; a newer command takes the place of one that was lost at the same index. */
+  /** Result slots by log index. A newer command replaces a command that was lost at the same index. */
   readonly #results = new Map<LogIndex, ResultSlot>();
   readonly #appliedWaiters = new Set<IndexWaiter>();
   readonly #spreadWaiters = new Set<IndexWaiter>();
@@ -88,7 +92,7 @@ export class ClusterHost implements GroupMachine {
     return this.#log.state;
   }
 
-  /** Index up to which `state` has taken in the log; 0 before the broker has started. */
+  /** Last metadata log index that has been applied to `state`. 0 before the broker has started. */
   get appliedIndex(): number {
     return this.#group?.appliedIndex ?? 0;
   }
@@ -102,13 +106,13 @@ export class ClusterHost implements GroupMachine {
     return this.#group;
   }
 
-  /** Voters and learners of group 0; undefined before the broker has started. */
+  /** Voters and learners of the metadata group. Undefined before the broker has started. */
   get members(): readonly BrokerId[] | undefined {
     const membership = this.#group?.raft.membership;
     return membership && [...membership.voters, ...membership.learners];
   }
 
-  /** Voters of group 0 in force; undefined before the broker has started. */
+  /** Current voters of the metadata group. Undefined before the broker has started. */
   get voters(): readonly BrokerId[] | undefined {
     return this.#group?.raft.voters;
   }
@@ -121,7 +125,7 @@ export class ClusterHost implements GroupMachine {
     this.#log.truncatedFrom(index);
   }
 
-  /** @throws UnknownFormError for a snapshot of a later release. */
+  /** @throws UnsupportedFormatError if the snapshot has a format from a newer release. */
   restored(snapshot: Snapshot): void {
     checkSnapshotForm(CLUSTER_GROUP, snapshot.data);
     this.#log.restored(snapshot);
@@ -150,7 +154,10 @@ export class ClusterHost implements GroupMachine {
     settleUpTo(this.#appliedWaiters, index);
   }
 
-  /** Looks, after each pass, who has learned what, and names a new cluster once. */
+  /**
+   * Runs after each ready loop pass. Proposes a cluster ID if the cluster has none, and completes the waits for
+   * changes that have propagated to all live voters.
+   */
   advanced(): void {
     const { raft } = this.group;
     if (raft.leadsWithCommit && this.state.clusterId === '' && this.#namedInTerm !== raft.term) {
@@ -160,7 +167,7 @@ export class ClusterHost implements GroupMachine {
     if (this.#spreadWaiters.size === 0) return;
     let known = raft.commitIndex;
     for (const [peer, { commitConfirmed }] of raft.progress) {
-      // A learner may be far behind; nobody is sent to it.
+      // Learners are ignored because they may lag far behind and clients are not directed to them.
       const counts = raft.isAlive(peer) && raft.voters.includes(peer);
       if (counts && commitConfirmed < known) known = commitConfirmed;
     }
@@ -168,8 +175,9 @@ export class ClusterHost implements GroupMachine {
   }
 
   /**
-   * Appends a command as the controller. Resolves once it is applied here and, where that is asked for and
-   * they are quick, on all live brokers, so that a client may go on with any of them.
+   * Appends a command as the controller and resolves after it is applied locally. If the command requires
+   * propagation, also waits up to `PROPAGATION_TIMEOUT_MS` for all live brokers to apply it, so that the client can
+   * send its next request to any broker.
    */
   async append(
     { payload, spreads: isAwaited }: EncodedCommand,
@@ -190,11 +198,11 @@ export class ClusterHost implements GroupMachine {
     this.#results.set(index, slot);
     try {
       await committed(this.#clock, proposal, appended, timeoutMs);
-      invariant(slot.bytes !== undefined, 'a committed command was applied', { index });
+      invariant(slot.bytes !== undefined, 'a committed command must have been applied', { index });
       const leftMs = deadlineMs - this.#clock.monotonicMs();
       if (isAwaited) {
         const spread = this.#reached(this.#spreadWaiters, index, Math.min(SPREAD_WAIT_MS, leftMs));
-        // They may have applied it already: the next pass looks.
+        // The other brokers may have applied the command already, so schedule a pass to check.
         this.group.wake();
         await spread;
       }
@@ -204,7 +212,7 @@ export class ClusterHost implements GroupMachine {
     }
   }
 
-  /** Resolves with true once this broker has applied `index`, with false after `timeoutMs`. */
+  /** Resolves with true when this broker has applied `index`, or with false after `timeoutMs`. */
   async applied(index: LogIndex, timeoutMs: number): Promise<boolean> {
     if (this.group.appliedIndex >= index) return true;
     return this.#reached(this.#appliedWaiters, index, timeoutMs);
@@ -231,7 +239,10 @@ export class ClusterHost implements GroupMachine {
   }
 }
 
-/** What applying a command came to; throws it, unless the command was accepted. */
+/**
+ * Decodes the result of an applied command. Throws the corresponding error if the state machine rejected the
+ * command.
+ */
 export function checkResult(bytes: Uint8Array): CommandResult & { readonly ok: true } {
   const result = decodeResult(bytes);
   if (result.ok) return result;

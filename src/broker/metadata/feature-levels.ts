@@ -1,9 +1,11 @@
 /**
- * Which feature level each broker knows, and when the cluster's rises (src/base/feature-level.ts).
+ * Tracks the feature level that each broker supports, and raises the cluster's active level (see
+ * src/base/feature-level.ts).
  *
- * Brokers tell their level at the start of every exchange, so each broker knows it of all that it hears. The
- * controller raises the cluster's once every broker has known the next one for a while: until then any of them may
- * go back to the release before. Compares with every heartbeat, so it has no timer.
+ * Brokers advertise their level at the start of every inter-broker call, so each broker knows the level of all
+ * connected peers. The controller activates a higher level only after all brokers have supported it for a
+ * configurable delay. Until then, any broker can be rolled back to the previous release. The check runs on each
+ * heartbeat tick, so it needs no timer.
  */
 
 import type { ClusterState } from '../../cluster/cluster-state.js';
@@ -15,28 +17,31 @@ import { LIMITS } from '../base/limits.js';
 import type { PeerIdentity } from '../base/peer-port.js';
 import type { FeatureLevelOptions } from '../base/broker-options.js';
 
-/** How long a broker of a new cluster waits for that level before it says that it serves, and the pause between two looks. */
+/**
+ * Maximum time that a broker in a new cluster waits for the initial feature level upgrade before it reports that it
+ * is serving.
+ */
 const FIRST_LEVEL_MS_MAX = 1_000;
-/** How long a broker of a new cluster waits for that level before it says that it serves, and the pause between two looks. */
+/** Interval between checks for the initial feature level upgrade of a new cluster. */
 const FIRST_LEVEL_LOOK_MS = 5;
-/** Pause before a data folder that could not be marked with the level in force is marked again. */
+/** Backoff before retrying a failed attempt to record the active feature level in the data directory. */
 export const FEATURE_LEVEL_RETRY_MS = 5_000;
 
 export interface FeatureLevelsContext {
   readonly self: BrokerId;
   readonly clock: Clock;
   readonly state: () => ClusterState;
-  /** Voters and learners of group 0: brokers that may not have registered yet are among them. */
+  /** Returns the voters and learners of the metadata group, including brokers that have not registered yet. */
   readonly members: () => readonly BrokerId[];
   readonly isAlive: (broker: BrokerId) => boolean;
-  /** True while this broker leads group 0 and has committed there. */
+  /** Returns whether this broker leads the metadata group and has committed an entry in its term. */
   readonly isController: () => boolean;
   readonly submit: (command: ClusterCommand) => Promise<void>;
-  /** As in BrokerParts. */
+  /** Records the active feature level in the data directory. */
   readonly raiseFormat: ((level: number) => Promise<void>) | undefined;
 }
 
-/** What a broker said of itself. */
+/** The release version and highest supported feature level that a broker advertises. */
 export interface Release {
   readonly version: string;
   readonly featureLevel: number;
@@ -50,10 +55,13 @@ export class FeatureLevels {
   readonly #context: FeatureLevelsContext;
   readonly #options: FeatureLevelOptions;
   readonly #shown = new Map<BrokerId, Shown>();
-  /** The cluster began in the life of this process, and no broker of it has run an older release. */
+  /**
+   * Whether the cluster was bootstrapped while this process was running and no broker has advertised a lower
+   * feature level.
+   */
   #isNewCluster = false;
   #isRaising = false;
-  /** Level that this broker's data folder has. */
+  /** Feature level that is recorded in this broker's data directory. */
   #folderLevel = 0;
   #marksFolder = false;
   #retryMs = -Infinity;
@@ -63,7 +71,7 @@ export class FeatureLevels {
     this.#options = options;
   }
 
-  /** Highest level that this broker knows. */
+  /** Highest feature level that this broker supports. */
   get own(): number {
     return this.#options.featureLevel ?? FEATURE_LEVEL;
   }
@@ -72,24 +80,29 @@ export class FeatureLevels {
     return this.#options.version;
   }
 
-  /** What is known of a broker; undefined for one that was not heard yet. */
+  /** Returns the release that a broker advertised, or undefined if the broker has not connected yet. */
   of(broker: BrokerId): Release | undefined {
     if (broker === this.#context.self) return { version: this.version, featureLevel: this.own };
     return this.#shown.get(broker);
   }
 
-  /** True for a broker of a later release than the first, which has fewer calls between brokers. */
+  /**
+   * Returns whether a broker supports a feature level above the first. The first release lacks some inter-broker
+   * RPCs.
+   */
   knowsMoreThanFirst(broker: BrokerId): boolean {
     return (this.of(broker)?.featureLevel ?? FEATURE_LEVEL_FIRST) > FEATURE_LEVEL_FIRST;
   }
 
-  /** @param isNewCluster This broker is one that the cluster begins with, and its disk holds nothing of it. */
+  /**
+   * @param isNewCluster Whether this broker is one of the cluster's initial brokers and its metadata log is empty.
+   */
   start(isNewCluster: boolean): void {
     this.#isNewCluster = isNewCluster;
     this.#note(this.#context.self, { version: this.version, featureLevel: this.own });
   }
 
-  /** Takes in what a peer says at the start of an exchange. */
+  /** Records the release and feature level that a peer advertises when it connects. */
   heard({ broker, version, featureLevel }: PeerIdentity): void {
     this.#note(broker, { version, featureLevel });
   }
@@ -103,8 +116,9 @@ export class FeatureLevels {
   }
 
   /**
-   * A new cluster begins at the first level, and raises it with a heartbeat. Resolves once it has, so that its first client
-   * is not told to upgrade; after `firstLevelMsMax` at the latest, as a broker may be missing.
+   * Waits until a new cluster has activated this broker's feature level, so that the first client requests do not
+   * fail with FEATURE_LEVEL_TOO_LOW. A new cluster starts at the first level and raises it on a heartbeat tick. The
+   * wait ends after `INITIAL_LEVEL_TIMEOUT_MS`, because a broker may be missing.
    */
   async settled(): Promise<void> {
     const { clock, state } = this.#context;
@@ -114,7 +128,10 @@ export class FeatureLevels {
     }
   }
 
-  /** Called with each heartbeat. */
+  /**
+   * Records the active level in the data directory and, on the controller, raises the level if an upgrade is due.
+   * Called on each heartbeat tick.
+   */
   look(): void {
     const inForce = this.#context.state().featureLevel;
     if (inForce > this.#folderLevel && !this.#marksFolder) void this.#markFolder(inForce);
@@ -123,7 +140,7 @@ export class FeatureLevels {
     if (next !== undefined) void this.#raise(next);
   }
 
-  /** The level that is due to be put in force; undefined for none. */
+  /** Returns the feature level to activate now, or undefined if no upgrade is due. */
   #next(inForce: number): number | undefined {
     const { clock, state, members, isAlive } = this.#context;
     const registered = [...state().brokers.values()].filter(({ status }) => status !== 'JOINING');
@@ -131,7 +148,7 @@ export class FeatureLevels {
     let sinceMs = -Infinity;
     for (const broker of new Set([...registered.map(({ id }) => id), ...members()])) {
       const shown = this.#shown.get(broker);
-      // One that is down may come back with the release before.
+      // A broker that is down might restart with the previous release.
       if (shown === undefined || !isAlive(broker)) return undefined;
       level = Math.min(level, shown.featureLevel);
       sinceMs = Math.max(sinceMs, shown.sinceMs);
@@ -143,7 +160,7 @@ export class FeatureLevels {
 
   async #raise(level: number): Promise<void> {
     this.#isRaising = true;
-    // Whatever became of it, the next heartbeat compares again.
+    // Ignore failures, because the next heartbeat tick checks again.
     await this.#context.submit({ kind: 'raiseFeatureLevel', level }).catch(() => undefined);
     this.#isRaising = false;
   }
@@ -156,7 +173,7 @@ export class FeatureLevels {
       await this.#context.raiseFormat?.(level);
       this.#folderLevel = level;
     } catch {
-      // A disk without room, as a rule; one that is broken shows at the journal.
+      // The usual cause is a full disk. A failed disk is detected by the journal.
       this.#retryMs = nowMs + FEATURE_LEVEL_RETRY_MS;
     }
     this.#marksFolder = false;

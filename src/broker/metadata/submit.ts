@@ -1,4 +1,4 @@
-/** Sends commands to the controller, wherever it is, on behalf of this broker. */
+/** Submits cluster commands to the controller, which may be this broker or a peer. */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { type ClusterCommand, type CommandResult, encodeCommand } from '../../cluster/commands.js';
@@ -15,7 +15,7 @@ import type { LeaderTable } from '../base/leader-table.js';
 import { LIMITS } from '../base/limits.js';
 import type { PeerTransport, SubmitResult } from '../base/peer-port.js';
 
-/** What of a broker is needed here. */
+/** The subset of `Broker` that is needed to submit commands. */
 export interface Submitter {
   readonly id: BrokerId;
   readonly clock: Clock;
@@ -26,10 +26,11 @@ export interface Submitter {
 }
 
 /**
- * Has a command committed and applied, on this broker too. Sends it again while it was certainly not
- * applied and time is left.
+ * Submits a command and waits until it is committed and also applied on this broker. Retries until the timeout if
+ * an attempt was definitely not applied.
  *
- * @throws BellwetherError NO_LEADER without a controller, COMMIT_TIMEOUT, or the state machine's refusal.
+ * @throws BellwetherError NO_LEADER if there is no controller, COMMIT_TIMEOUT, or the error with which the state
+ * machine rejected the command.
  */
 export async function submitCommand(
   broker: Submitter,
@@ -40,20 +41,23 @@ export async function submitCommand(
   const deadlineMs = clock.monotonicMs() + timeoutMs;
   const { index } = await appendCommand(broker, command, timeoutMs);
   if (await cluster.applied(index, deadlineMs - clock.monotonicMs())) return;
-  throw new BellwetherError('COMMIT_TIMEOUT', `broker ${broker.id} has not applied the change in time`);
+  throw new BellwetherError(
+    'COMMIT_TIMEOUT',
+    `timed out waiting for broker ${broker.id} to apply the metadata change`,
+  );
 }
 
-/** A command that was committed and accepted. */
+/** A command that was committed and that the state machine accepted. */
 export interface AcceptedCommand {
   readonly index: LogIndex;
   readonly result: CommandResult & { readonly ok: true };
 }
 
 /**
- * Has a command committed, and applied and accepted by the controller. Sends it again while it was
- * certainly not applied and time is left.
+ * Submits a command and waits until the controller has committed, applied and accepted it. Retries until the
+ * timeout if an attempt was definitely not applied.
  *
- * @throws BellwetherError as `submitCommand`.
+ * @throws BellwetherError the same errors as `submitCommand`.
  */
 export async function appendCommand(
   broker: Submitter,

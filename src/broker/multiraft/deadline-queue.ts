@@ -1,7 +1,6 @@
 /**
- * Which group must be looked at next: a binary heap of deadlines, one entry for each group that has one.
- * Groups without a deadline cost nothing. A group whose deadline moves later keeps its entry; it is
- * looked at once for nothing and queued again.
+ * A binary min-heap of Raft group deadlines. Groups without a deadline have no entry. If a group's deadline is
+ * postponed, its entry is not updated: the group is checked once at the old deadline and then queued again.
  */
 
 import type { GroupId } from '../../raft/types.js';
@@ -15,12 +14,12 @@ export class DeadlineQueue {
   readonly #heap: Item[] = [];
   readonly #queuedAtMs = new Map<GroupId, number>();
 
-  /** When the first is due; Infinity for never. */
+  /** The earliest deadline, or Infinity if the queue is empty. */
   get firstMs(): number {
     return this.#heap[0]?.atMs ?? Infinity;
   }
 
-  /** Notes that `group` is due at `atMs`, unless it is queued for no later already. */
+  /** Schedules `group` for `atMs`, unless it is already scheduled for that time or earlier. */
   note(group: GroupId, atMs: number): void {
     if (atMs === Infinity || (this.#queuedAtMs.get(group) ?? Infinity) <= atMs) return;
     this.#queuedAtMs.set(group, atMs);
@@ -28,13 +27,13 @@ export class DeadlineQueue {
     this.#up(this.#heap.length - 1);
   }
 
-  /** Takes groups that are due, the first ones first, up to `max`. */
+  /** Removes and returns up to `max` groups whose deadline has passed, earliest first. */
   takeDue(nowMs: number, max: number): GroupId[] {
     const due: GroupId[] = [];
     while (this.firstMs <= nowMs && due.length < max) {
       const item = this.#pop();
       if (item === undefined) break;
-      // An entry that an earlier deadline has overtaken.
+      // Skip a stale entry that was superseded by an earlier deadline.
       if (this.#queuedAtMs.get(item.group) !== item.atMs) continue;
       this.#queuedAtMs.delete(item.group);
       due.push(item.group);

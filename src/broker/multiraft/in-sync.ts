@@ -1,8 +1,9 @@
 /**
- * Which replicas of a led group are in sync: observed and reported, never used to commit.
+ * Tracks the in-sync replicas (ISR) of a Raft group on its leader. The ISR is reported, but commits never depend on
+ * it.
  *
- * As in Kafka, a follower is in sync while it was level with the leader's log end within the last
- * `replicaLagMsMax`: it need not be level at this instant, which under load it never is.
+ * As in Kafka, a follower is in sync if it was caught up to the leader's log end within the last
+ * `REPLICA_LAG_MS_MAX`. It need not be caught up at this instant, which under load it never is.
  */
 
 import type { ClusterState } from '../../cluster/cluster-state.js';
@@ -11,17 +12,22 @@ import type { BrokerId, LogIndex } from '../../raft/types.js';
 import type { RaftGroup } from './raft-group.js';
 import type { LeaderTable } from '../base/leader-table.js';
 
-/** A follower is in sync while it was level with the leader within this time. */
+/**
+ * Maximum time since a follower was last caught up for it to remain in the ISR. Kafka: `replica.lag.time.max.ms`.
+ */
 export const REPLICA_LAG_MS_MAX = 2_000;
 
-/** What of a broker says whom it may hand over to. */
+/** The subset of `Broker` that is needed to choose the target of a leadership transfer. */
 interface Standings {
   readonly cluster: { readonly state: ClusterState };
   readonly table: LeaderTable;
   isAlive(broker: BrokerId): boolean;
 }
 
-/** Of a group that is led here: a live voter with a disk that stays in the cluster, level lately, that lacks little now. */
+/**
+ * Returns whether `target` can take over a Raft group that this broker leads. The target must be a reachable voter
+ * with broker status ACTIVE, be in the ISR, and be nearly caught up now.
+ */
 export function isFitToLead(standings: Standings, { id, raft }: RaftGroup, target: BrokerId): boolean {
   const { cluster, table } = standings;
   return (
@@ -34,18 +40,18 @@ export function isFitToLead(standings: Standings, { id, raft }: RaftGroup, targe
 }
 
 interface Mark {
-  /** A log end that the leader had; a follower that has reached it was level until the log grew on. */
+  /** An earlier last index of the leader's log. A follower that reaches it was caught up as of `grownAtMs`. */
   index: LogIndex;
-  /** When the log was first seen longer than `index`; undefined while it is not. */
+  /** Time when the leader's log was first seen to extend beyond `index`. Undefined if it has not grown. */
   grownAtMs: number | undefined;
-  /** When the follower was last known level; undefined before it was. */
+  /** Time when the follower was last known to be caught up. Undefined if it never was. */
   levelAtMs: number | undefined;
 }
 
 export class InSyncReplicas {
   readonly #marks = new Map<BrokerId, Mark>();
 
-  /** The replicas in sync, in preference order, the leader included. Call on the leader only. */
+  /** Updates and returns the ISR in preference order, including the leader. Call only on the leader. */
   observe(raft: Raft, self: BrokerId, nowMs: number): readonly BrokerId[] {
     return raft.voters.filter((voter) => voter === self || this.#isInSync(raft, voter, nowMs));
   }

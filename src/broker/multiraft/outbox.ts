@@ -1,4 +1,7 @@
-/** Gathers what all groups want to send in one pass, so that each peer gets few messages. */
+/**
+ * Batches the outgoing messages of all Raft groups in one ready loop pass, so that each peer receives few network
+ * messages.
+ */
 
 import { unreachable } from '../../base/invariant.js';
 import type { BrokerMetrics } from '../../metrics/broker-metrics.js';
@@ -14,9 +17,9 @@ import type { BrokerId, GroupId } from '../../raft/types.js';
 import type { InGroup, LeaderAnnouncement, PeerTransport } from '../base/peer-port.js';
 import type { VoteExchange } from './vote-exchange.js';
 
-/** Payload bytes in one message between brokers; one larger append still goes alone. */
+/** Maximum payload size of one inter-broker message. A single larger append is sent in a message of its own. */
 export const PEER_MESSAGE_BYTES_MAX = 4_194_304;
-/** Groups in one message between brokers. */
+/** Maximum number of Raft groups in one inter-broker message. */
 export const PEER_MESSAGE_GROUPS_MAX = 10_000;
 
 interface Bundle {
@@ -29,7 +32,7 @@ interface Bundle {
 }
 
 export interface OutboxEvents {
-  /** Asks for votes and takes the answers in. */
+  /** Sends vote requests to a peer and delivers the responses to their Raft groups. */
   requestVotes(to: BrokerId, requests: readonly InGroup<VoteRequest>[]): void;
   orderCampaigns(to: BrokerId, orders: readonly InGroup<TimeoutNow>[]): void;
 }
@@ -87,7 +90,7 @@ export class Outbox {
     this.#bundle(to).announcements.push(...announcements);
   }
 
-  /** Sends everything gathered. */
+  /** Sends all batched messages. */
   flush(): void {
     for (const [peer, bundle] of this.#bundles) {
       if (bundle.replies.length > 0) this.#transport.sendAppendReplies(peer, bundle.replies);
@@ -124,7 +127,10 @@ export class Outbox {
   }
 }
 
-/** The first message of a snapshot is empty: it asks what the follower has of it. */
+/**
+ * Returns whether the message carries the last chunk of a snapshot. An empty chunk is the initial probe, which asks
+ * how much of the snapshot the follower already has.
+ */
 function isLast({ offset, chunk, totalBytes }: InstallSnapshot): boolean {
   return chunk.length > 0 && offset + chunk.length === totalBytes;
 }

@@ -1,7 +1,8 @@
 /**
- * Takes many groups in a few at a time, as a topic of thousands of partitions or a start brings them: the next ones when
- * those before have leaders, or had time enough. Thousands of elections at once would hold all brokers up for so long that
- * most had to be held again, and everybody else would wait too.
+ * Throttles work on many Raft groups, for example at startup or when a topic with thousands of partitions is
+ * created. The next groups are processed when the previous ones have elected leaders or timed out. Thousands of
+ * simultaneous elections would stall all brokers for so long that most elections would be repeated and other
+ * requests would be delayed.
  */
 
 import type { GroupId } from '../../raft/types.js';
@@ -9,29 +10,34 @@ import type { Clock } from '../base/clock.js';
 import { LIMITS } from '../base/limits.js';
 import type { Workload } from '../base/workload.js';
 
-/** A group without a leader counts as unsettled for this long. */
+/** Maximum time for which a Raft group without a leader counts toward `unsettledMax`. */
 export const SETTLE_MS_MAX = 400;
 
 export interface Pace {
-  /** Groups that are taken in at once, as they are added. */
+  /** Number of Raft groups that are processed immediately when they are added. */
   readonly atOnceMax: number;
-  /** Groups that may be unsettled before more are taken in. */
+  /**
+   * Maximum number of processed Raft groups that are still waiting for a leader. At this limit, processing pauses.
+   */
   readonly unsettledMax: number;
-  /** Pause between two looks at whether there is room for more. */
+  /** Interval between processing rounds. */
   readonly lookMs: number;
-  /** Time in which more are taken in at one look. */
+  /** Maximum time to spend processing Raft groups in one round. */
   readonly takeMs: number;
-  /** True where the pace leaves time for other work, which then need not wait for fuller passes of the ready loop. */
+  /**
+   * Whether the rate is low enough to leave time for other work, so that the ready loop need not switch to larger
+   * batches.
+   */
   readonly isGentle?: boolean;
 }
 
 export interface PacedGroupsContext {
   readonly clock: Clock;
-  /** Left out: as fast as the brokers bear it. */
+  /** Throttle settings. Defaults to `LIMITS.groupsThrottle`, the highest rate that brokers can sustain. */
   readonly pace?: Pace;
-  /** Takes a group in. */
+  /** Processes one Raft group. */
   look(group: GroupId): void;
-  /** False while a group that was taken in waits for its leader. */
+  /** Returns false while a processed Raft group is still waiting for a leader. */
   isSettled(group: GroupId): boolean;
   readonly workload: Workload;
 }
@@ -40,7 +46,10 @@ export class PacedGroups {
   readonly #context: PacedGroupsContext;
   readonly #pace: Pace;
   readonly #waiting = new Set<GroupId>();
-  /** Taken in and not settled, with the time until when that matters. */
+  /**
+   * Processed Raft groups that are waiting for a leader, with the time at which each stops counting toward the
+   * limit.
+   */
   readonly #unsettled = new Map<GroupId, number>();
   #isPlanned = false;
 
@@ -49,12 +58,14 @@ export class PacedGroups {
     this.#pace = context.pace ?? LIMITS.groupsPace;
   }
 
-  /** True for a group that is still to be taken in. */
+  /** Returns whether the Raft group is still queued. */
   has(group: GroupId): boolean {
     return this.#waiting.has(group);
   }
 
-  /** A few are taken in at once, before those that wait already. */
+  /**
+   * Queues Raft groups. The first `burstMax` are processed immediately, ahead of groups that are already queued.
+   */
   add(groups: readonly GroupId[]): void {
     const { atOnceMax } = this.#pace;
     for (const group of groups.slice(atOnceMax)) this.#waiting.add(group);
@@ -62,7 +73,7 @@ export class PacedGroups {
     this.#plan();
   }
 
-  /** Takes one in now that waits, if it does: somebody needs it. */
+  /** Processes a Raft group immediately if it is queued, because a request needs it. */
   hurry(group: GroupId): void {
     if (this.#waiting.has(group)) this.#take(group);
   }

@@ -1,6 +1,7 @@
 /**
- * Keeps messages of groups that this broker is about to create: a leader may be elected, and speak,
- * before the metadata that created the group has arrived here. Bounded; what is dropped is sent again.
+ * Buffers messages for Raft groups that this broker has not created yet. A leader can be elected and send messages
+ * before the metadata that creates the group reaches this broker. The buffer is bounded, and Raft retransmits
+ * dropped messages.
  */
 
 import type { Replication, VoteRequest } from '../../raft/messages.js';
@@ -8,9 +9,9 @@ import type { GroupId } from '../../raft/types.js';
 
 type Parked = Replication | VoteRequest;
 
-/** Messages kept for all groups together. */
+/** Maximum number of buffered messages across all Raft groups. */
 const PARKED_MESSAGES_MAX = 20_000;
-/** Payload bytes kept for all groups together. */
+/** Maximum buffered payload bytes across all Raft groups. */
 const PARKED_BYTES_MAX = 33_554_432;
 
 export class Parking {
@@ -28,12 +29,12 @@ export class Parking {
     this.#bytes += bytes;
   }
 
-  /** Forgets what is there for groups that will not be made here. */
+  /** Discards the messages of Raft groups that will not be created on this broker. */
   forget(isElsewhere: (group: GroupId) => boolean): void {
     for (const group of this.#parked.keys()) if (isElsewhere(group)) this.take(group);
   }
 
-  /** Takes what arrived for `group`, in order. */
+  /** Removes and returns the buffered messages of `group`, in arrival order. */
   take(group: GroupId): readonly Parked[] {
     const messages = this.#parked.get(group) ?? [];
     this.#parked.delete(group);

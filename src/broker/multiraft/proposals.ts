@@ -1,4 +1,7 @@
-/** Appends to a group and waits for what was promised: the one place that turns a commit into an answer. */
+/**
+ * Appends entries to a Raft group and waits until they are durable or committed. All write outcomes are converted
+ * to results or errors here.
+ */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { EntryKind, LogIndex, Term } from '../../raft/types.js';
@@ -6,11 +9,11 @@ import type { Clock } from '../base/clock.js';
 import type { RaftGroup } from './raft-group.js';
 import { refusedProposal, type Subject } from '../base/errors.js';
 
-/** Where an entry is waited for. */
+/** The Raft group and partition in which a request waits for an entry. */
 export interface Awaited {
   readonly group: RaftGroup;
   readonly subject: Subject;
-  /** Makes the error for a broker that leads no more: NOT_LEADER with a hint, or NO_LEADER. */
+  /** Creates the error for a broker that is no longer the leader: NOT_LEADER with a leader hint, or NO_LEADER. */
   readonly elsewhere: () => BellwetherError;
 }
 
@@ -27,8 +30,8 @@ export interface Appended {
 /**
  * Appends an entry to the leader's log.
  *
- * @throws BellwetherError NOT_LEADER, NO_LEADER, NOT_ENOUGH_REPLICAS, UNCOMMITTED_BYTES_EXCEEDED; nothing
- * was appended then.
+ * @throws BellwetherError NOT_LEADER, NO_LEADER, NOT_ENOUGH_REPLICAS or UNCOMMITTED_BYTES_EXCEEDED. In each case
+ * nothing was appended.
  */
 export function append(proposal: Proposal): Appended {
   const { group, kind, payload } = proposal;
@@ -38,13 +41,15 @@ export function append(proposal: Proposal): Appended {
 }
 
 /**
- * Resolves once the entry is committed, with when this broker's own disk had it; with undefined if it has not yet.
+ * Waits until the entry is committed. Resolves with the time at which it became durable on this broker, or with
+ * undefined if it is not durable here yet.
  *
- * The wait outlives the leadership: a deposed leader's entry is committed by its successor more often
- * than not, and when another entry is committed in its place the write was certainly not applied.
+ * The wait continues after this broker loses leadership, because the next leader usually commits the entry. If a
+ * different entry is committed at the same index, the write was definitely not applied.
  *
- * @throws BellwetherError COMMIT_TIMEOUT (outcome UNKNOWN) after `timeoutMs`; LEADERSHIP_LOST (UNKNOWN) when
- * this replica is dropped; NOT_LEADER or NO_LEADER (NOT_APPLIED) when another entry was committed at the index.
+ * @throws BellwetherError COMMIT_TIMEOUT (outcome UNKNOWN) after `timeoutMs`; LEADERSHIP_LOST (UNKNOWN) if this
+ * replica is removed, or is no longer the leader at the timeout; NOT_LEADER or NO_LEADER (NOT_APPLIED) if another
+ * entry was committed at the index.
  */
 export function committed(
   clock: Clock,
@@ -67,10 +72,10 @@ export function committed(
 }
 
 /**
- * Resolves once this broker's own disk has the entry.
+ * Waits until the entry is durable on this broker's disk.
  *
- * @throws BellwetherError COMMIT_TIMEOUT after `timeoutMs`; LEADERSHIP_LOST when a later leader's entry
- * took its place on this disk. The outcome is UNKNOWN either way: others may have it.
+ * @throws BellwetherError COMMIT_TIMEOUT after `timeoutMs`; LEADERSHIP_LOST if a later leader's entry replaced it
+ * in the local log. The outcome is UNKNOWN in both cases, because other replicas may have the entry.
  */
 export function durable(
   clock: Clock,
@@ -98,19 +103,19 @@ function commitTimeout({ group, subject }: Awaited, timeoutMs: number): Bellweth
   if (group.raft.role !== 'leader') return leadershipLost(subject, metadata);
   return new BellwetherError(
     'COMMIT_TIMEOUT',
-    `no quorum of ${topic}/${String(partition)} had the write on disk within ${String(Math.round(timeoutMs))} ms`,
+    `the write to ${topic}/${String(partition)} was not persisted by a quorum within ${String(Math.round(timeoutMs))} ms`,
     { metadata },
   );
 }
 
-/** The fate of an appended write is not known here any more. */
+/** Creates the error for an appended write whose outcome this broker can no longer determine. */
 export function leadershipLost(
   { topic, partition }: Subject,
   metadata: Readonly<Record<string, string>>,
 ): BellwetherError {
   return new BellwetherError(
     'LEADERSHIP_LOST',
-    `the leadership of ${topic}/${String(partition)} was lost before the write was committed`,
+    `the broker lost leadership of ${topic}/${String(partition)} before the write was committed`,
     { metadata: { topic, partition: String(partition), ...metadata } },
   );
 }

@@ -1,4 +1,4 @@
-/** Makes the groups of a broker, from what a restart recovered or afresh. */
+/** Creates a broker's Raft groups, either empty or from the state recovered from disk. */
 
 import { DEFAULT_RAFT_TUNING, type RaftTuning } from '../../raft/config.js';
 import type { EntrySource, LogObserver } from '../../raft/log.js';
@@ -12,18 +12,21 @@ import { RaftGroup, type GroupMachine } from './raft-group.js';
 import type { RaftFactory } from '../base/broker-options.js';
 import { DamagedSegmentError } from '../../storage/format/damaged-segment-error.js';
 
-/** Bytes that are read at a time when a state machine is rebuilt. */
+/** Number of bytes to read at a time when replaying the log into a state machine. */
 const REPLAY_CHUNK_BYTES = 4_194_304;
 
 export interface GroupSpec {
-  /** The voters that the group was made with, the preferred leader first; empty when none is known. */
+  /** Initial voters of the Raft group, with the preferred leader first. Empty if they are unknown. */
   readonly voters: readonly BrokerId[];
-  /** As in RaftConfig. */
+  /** Log index that the replica must reach before it may vote. See `RaftConfig`. */
   readonly votesFrom: LogIndex;
-  /** As in RaftConfig. */
+  /** The voter that leads term 1 without an election. See `RaftConfig`. */
   readonly founder?: BrokerId | undefined;
   readonly machine: GroupMachine;
-  /** Write the commit index by itself too; for rarely written groups. */
+  /**
+   * Whether to persist the commit index even if there are no entries to write. Intended for Raft groups with few
+   * writes.
+   */
   readonly persistCommit: boolean;
 }
 
@@ -31,13 +34,13 @@ export class RaftGroupFactory {
   readonly #self: BrokerId;
   readonly #clock: Clock;
   readonly #journal: Journal;
-  /** What the disk holds of groups that were not made yet. */
+  /** Recovered state of the Raft groups that have not been created yet. */
   readonly #recovered: Map<GroupId, RecoveredGroup>;
   readonly #tuning: RaftTuning;
   readonly #newRaft: RaftFactory;
   readonly #mayLead: () => boolean;
 
-  /** @param mayLead As in RaftConfig. */
+  /** @param mayLead Returns false after the broker has started to shut down. See `RaftConfig.mayLead`. */
   constructor(
     self: BrokerId,
     parts: {
@@ -58,17 +61,23 @@ export class RaftGroupFactory {
     this.#newRaft = parts.newRaft ?? ((...core) => new Raft(...core));
   }
 
-  /** What the disk holds of groups that were not made since the start. */
+  /** Recovered state of the Raft groups that have not been created since startup. */
   get unclaimed(): ReadonlyMap<GroupId, RecoveredGroup> {
     return this.#recovered;
   }
 
-  /** Lets a group of the disk go that will not be made. False when there is none. */
+  /**
+   * Discards the recovered state of a Raft group that will not be created. Returns false if there is no such state.
+   */
   forget(id: GroupId): boolean {
     return this.#recovered.delete(id);
   }
 
-  /** @throws DamagedSegmentError when its log is to be mended first: it can be made later. */
+  /**
+   * Creates a Raft group and replays its recovered log into the state machine.
+   *
+   * @throws DamagedSegmentError if the log must be repaired first. The call can be retried after the repair.
+   */
   create(id: GroupId, { voters, votesFrom, founder, machine, persistCommit }: GroupSpec): RaftGroup {
     const recovered = this.#recovered.get(id);
     const log = recovered?.log ?? this.#journal.createGroupLog(id);
@@ -97,7 +106,7 @@ export class RaftGroupFactory {
   }
 }
 
-/** What is damaged is being mended: until then the core has to do without. */
+/** Adapts a log for the Raft core. Reading a corrupt range returns no entries until the range has been repaired. */
 function sourceOf(log: GroupLog): EntrySource {
   return {
     entries(from, to, bytesMax) {
@@ -111,7 +120,10 @@ function sourceOf(log: GroupLog): EntrySource {
   };
 }
 
-/** Feeds a recovered log to its state machine; what is committed is applied when the core says so. */
+/**
+ * Replays a recovered log into its state machine. The entries are applied later, when the Raft core reports them as
+ * committed.
+ */
 function replay(log: GroupLog, machine: LogObserver, from: LogIndex): void {
   let next = from;
   while (next <= log.lastIndex) {

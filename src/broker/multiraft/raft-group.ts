@@ -1,7 +1,7 @@
 /**
- * One replica of one group on this broker: the Raft core, its log, its state machine, and those who wait
- * for an entry to be durable or committed. Has no timers and no thread of its own: the scheduler drives it, and
- * whoever puts something in wakes it.
+ * This broker's replica of one Raft group: the Raft core, its log, its state machine, and the requests that wait
+ * for entries to become durable or committed. It has no timers of its own. The scheduler drives it, and callers
+ * must call `wake` after passing input to the core.
  */
 
 import { invariant } from '../../base/invariant.js';
@@ -25,49 +25,55 @@ import type { JournalWrite } from '../../storage/journal/journal.js';
 import type { MachineState } from '../../storage/segments/stored-group.js';
 import type { Outbox } from './outbox.js';
 
-/** What is kept on top of a log. */
+/** The state machine of a Raft group. */
 export interface GroupMachine extends LogObserver {
-  /** Entries up to `index` are committed; called with rising indexes. */
+  /** Applies the entries up to `index`, which are now committed. Called with increasing indexes. */
   committedTo(index: LogIndex): void;
-  /** Entries up to here are needed no more, once a snapshot stands for them; committed. 0 for none. */
+  /** Returns the highest committed index up to which a snapshot may replace the log, or 0 if there is none. */
   compactable(): LogIndex;
-  /** The state as of `appliedIndex`, the last entry that was applied; for `restored`, here or elsewhere. */
+  /**
+   * Serializes the state as of `appliedIndex`, the last applied entry. Any replica can load the result with
+   * `restored`.
+   */
   snapshot(appliedIndex: LogIndex): Uint8Array;
-  /** Entries up to `index` are gone from the log. */
+  /** Called after the entries up to `index` have been removed from the log. */
   compactedTo(index: LogIndex): void;
   /**
-   * What it has made of the log up to an entry that is committed and not behind `storedTo`, which stands in
-   * segments. Undefined, or left out, when a restart may as well feed it all entries.
+   * Returns the state to store in a checkpoint. The state covers the log up to a committed entry at or before
+   * `storedTo`, the last index that is stored in segments. If the method is absent or returns undefined, a restart
+   * replays all entries.
    */
   checkpoint?(storedTo: LogIndex, segmentStarts: readonly LogIndex[]): MachineState | undefined;
-  /** How long its segments should get; left out for 64 MiB. */
+  /** Target segment size. Defaults to 64 MiB. */
   readonly segmentBytes?: number;
-  /** Whether full files of the journal may become its segments; left out for no. */
+  /** Whether full journal files may be adopted as this group's segments without copying. Defaults to false. */
   readonly mayKeepFiles?: boolean;
-  /** Begins with a state that `checkpoint` gave. Returns the entry behind which it is to be fed. */
+  /** Loads a state that `checkpoint` returned. Returns the log index after which replay must resume. */
   resumed?(state: MachineState): LogIndex;
 }
 
 /**
- * What became of a proposed entry: it is committed, or another entry is committed in its place, or this
- * replica was dropped and will not know.
+ * The outcome of a proposed entry: it was committed, another entry was committed at its index, or the replica was
+ * removed before the outcome was known.
  */
 export type CommitVerdict = 'committed' | 'superseded' | 'dropped';
 
 /**
- * What became of a linearizable read: it may be answered from the state machine as it is now, or this
- * replica stopped leading before a quorum had confirmed it.
+ * The outcome of a linearizable read: either it may be served from the current state machine, or the replica lost
+ * leadership before a quorum confirmed the read.
  */
 export type ReadVerdict = 'confirmed' | 'refused';
 
-/** A read that waits, with what stops the wait; or why there is none. */
+/**
+ * The result of requesting a linearizable read: a handle that cancels the wait, or the reason for the rejection.
+ */
 export type ReadTicket =
   | { readonly ok: true; stop(): void }
   | { readonly ok: false; readonly reason: ReadRefusal };
 
 interface CommitWaiter {
   readonly term: Term;
-  /** When this replica's disk had the entry; undefined while it has not. */
+  /** Time at which the entry became durable on this replica. Undefined until then. */
   durableMs: number | undefined;
   settle(verdict: CommitVerdict, durableMs: number | undefined): void;
 }
@@ -77,7 +83,7 @@ interface Unsent {
   readonly messages: readonly Message[];
 }
 
-/** Number of the core's last write among those collected; undefined when nothing is to be written. */
+/** Sequence number of the Raft core's last collected write, or undefined if there is nothing to write. */
 type Collected = { readonly raftSequence: number } | undefined;
 
 interface Write {
@@ -89,10 +95,10 @@ export class RaftGroup {
   readonly id: GroupId;
   readonly raft: Raft;
   readonly log: GroupLog;
-  /** When its log last took an entry other than the no-op that opens a term. */
+  /** Time of the last append to the log, not counting the no-op entry that starts a term. */
   writtenMs = -Infinity;
   readonly #machine: GroupMachine;
-  /** Messages that wait for a write, in the order of the writes. */
+  /** Messages that must not be sent until a write is durable, in write order. */
   #unsent: Unsent[] = [];
   #writes: Write[] = [];
   #persistedSequence = 0;
@@ -103,32 +109,35 @@ export class RaftGroup {
   readonly #durableWaiters = new Map<LogIndex, Set<() => void>>();
   readonly #readWaiters = new Map<ReadId, (verdict: ReadVerdict) => void>();
 
-  /** @param appliedIndex What was given to the machine of a state that is ahead of the log's snapshot. */
+  /**
+   * @param appliedIndex Last index that the state machine has already applied, if it was loaded from a checkpoint
+   * newer than the log's snapshot.
+   */
   constructor(id: GroupId, raft: Raft, log: GroupLog, machine: GroupMachine, appliedIndex = 0) {
     this.id = id;
     this.raft = raft;
     this.log = log;
     this.#machine = machine;
-    // What the snapshot stands for was given to the machine with it.
+    // The entries that the snapshot covers were applied when the state machine loaded the snapshot.
     this.#appliedIndex = asLogIndex(Math.max(log.snapshot?.index ?? 0, appliedIndex));
   }
 
-  /** Every entry up to here has been applied to the state machine. */
+  /** Index of the last entry that was applied to the state machine. */
   get appliedIndex(): LogIndex {
     return this.#appliedIndex;
   }
 
-  /** True for a replica that is gone, with all that it had on disk. */
+  /** Whether this replica has been deleted or taken offline. */
   get isDropped(): boolean {
     return this.#isDropped;
   }
 
-  /** Sets what `wake` does. */
+  /** Sets the scheduler callback that `wake` invokes. */
   drivenBy(wake: () => void): void {
     this.#wake = wake;
   }
 
-  /** Has the group driven in the next pass: something was put into its core. */
+  /** Schedules the Raft group for the next ready loop pass. Call it after passing input to the Raft core. */
   wake(): void {
     this.#wake();
   }
@@ -140,23 +149,30 @@ export class RaftGroup {
   }
 
   /**
-   * Calls back once it is known what was committed at `index`. That may be long after this replica lost
-   * the leadership, or never; the returned function stops waiting. A truncation here proves nothing: a
-   * replica that still has the entry may become leader and commit it (Raft figure 8).
+   * Registers a callback that runs when an entry is committed at `index`. That may happen long after this replica
+   * loses leadership, or never. Returns a function that cancels the wait.
+   *
+   * A local truncation does not settle the wait, because another replica that has the entry may become the leader
+   * and commit it (figure 8 in the Raft paper).
    */
   onCommitted(index: LogIndex, term: Term, settle: CommitWaiter['settle']): () => void {
-    invariant(index > this.#appliedIndex, 'waiting for what is not applied yet', { index });
+    invariant(index > this.#appliedIndex, 'a commit waiter must wait for an index that is not applied yet', {
+      index,
+    });
     return addTo(this.#commitWaiters, index, { term, durableMs: undefined, settle });
   }
 
-  /** Calls back once this replica's disk has everything up to `index`; the returned function stops waiting. */
+  /**
+   * Registers a callback that runs when the local log is durable up to `index`. Returns a function that cancels the
+   * wait.
+   */
   onDurable(index: LogIndex, settle: () => void): () => void {
     return addTo(this.#durableWaiters, index, settle);
   }
 
   /**
-   * Asks for a linearizable read and calls back in the pass that knows what became of it. What was
-   * acknowledged before the call is in the state machine then, if it is confirmed.
+   * Requests a linearizable read and calls `settle` in the ready loop pass that decides it. If the read is
+   * confirmed, the state machine includes every write that was acknowledged before this call.
    */
   requestRead(settle: (verdict: ReadVerdict) => void): ReadTicket {
     const asked = this.raft.requestRead();
@@ -171,7 +187,10 @@ export class RaftGroup {
     };
   }
 
-  /** Takes the core's Ready: entries become readable and are put to `writes`, messages to `outbox`. */
+  /**
+   * Processes the Raft core's `Ready`: makes new entries readable, adds them to `writes`, and adds outgoing
+   * messages to `outbox`.
+   */
   collect(nowMs: number, writes: JournalWrite[], outbox: Outbox): Collected {
     const collected = this.#collect(nowMs, writes, outbox);
     if (!this.#compact()) return collected;
@@ -207,17 +226,17 @@ export class RaftGroup {
     return this.#machine.mayKeepFiles === true;
   }
 
-  /** For a checkpoint: what the machine has come to. */
+  /** Returns the state machine's state for a checkpoint. */
   machineState(): MachineState | undefined {
     return this.#machine.checkpoint?.(this.log.storedLastIndex, this.log.segmentStarts);
   }
 
-  /** Notes on which write of the journal the last Ready rides. */
+  /** Records which journal write contains the last `Ready`. */
   submitted(journalSequence: number, raftSequence: number): void {
     this.#writes.push({ journalSequence, raftSequence });
   }
 
-  /** Takes in that the journal is durable up to `journalSequence`. */
+  /** Handles the notification that the journal is durable up to `journalSequence`. */
   persisted(nowMs: number, journalSequence: number, outbox: Outbox): void {
     let done = 0;
     for (const write of this.#writes) {
@@ -245,7 +264,7 @@ export class RaftGroup {
     }
   }
 
-  /** This replica is gone: nobody who waits for it will hear anything else (I19). */
+  /** Marks the replica as removed and fails all pending waits, which would otherwise never complete (I19). */
   dropped(): void {
     this.#isDropped = true;
     for (const waiters of this.#commitWaiters.values()) {
@@ -257,14 +276,17 @@ export class RaftGroup {
     this.#durableWaiters.clear();
   }
 
-  /** The log begins with a snapshot from now on: one made here, or one that a leader sent. */
+  /** Installs a snapshot, either created locally or received from the leader, as the new start of the log. */
   #install(snapshot: Snapshot, writes: JournalWrite[]): void {
     this.log.install(snapshot);
     writes.push({ kind: 'snapshot', group: this.id, snapshot });
     if (snapshot.index > this.#appliedIndex) this.#appliedIndex = snapshot.index;
   }
 
-  /** Lets the log go that the machine needs no more, as far as it is on disk. True when there was any. */
+  /**
+   * Replaces the durable entries that the state machine no longer needs with a snapshot. Returns whether the log
+   * was compacted.
+   */
   #compact(): boolean {
     const index = this.#machine.compactable();
     if (index === 0 || index > this.raft.durableIndex) return false;
@@ -285,7 +307,9 @@ export class RaftGroup {
 
   #settleReads({ confirmedReads, refusedReads }: Ready): void {
     for (const { id, index } of confirmedReads) {
-      invariant(index <= this.#appliedIndex, 'a confirmed read finds its state applied (I18)', { index });
+      invariant(index <= this.#appliedIndex, 'the index of a confirmed read must already be applied (I18)', {
+        index,
+      });
       this.#settleRead(id, 'confirmed');
     }
     for (const id of refusedReads) this.#settleRead(id, 'refused');

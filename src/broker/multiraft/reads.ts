@@ -1,4 +1,4 @@
-/** Waits until a quorum has confirmed that a group is led from here: what a linearizable read needs. */
+/** Linearizable reads: waits until a quorum has confirmed that this broker is still the leader of a Raft group. */
 
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Clock } from '../base/clock.js';
@@ -8,16 +8,16 @@ import { readTimedOut, refusedRead, type Subject } from '../base/errors.js';
 export interface Read {
   readonly group: RaftGroup;
   readonly subject: Subject;
-  /** Makes the error for a broker that leads no more: NOT_LEADER with a hint, or NO_LEADER. */
+  /** Creates the error for a broker that is no longer the leader: NOT_LEADER with a leader hint, or NO_LEADER. */
   readonly elsewhere: () => BellwetherError;
 }
 
 /**
- * Resolves once the state machine of the group may be read: it has all that was acknowledged before the
- * call, whoever acknowledged it.
+ * Resolves when the group's state machine is safe to read, that is, when it includes every write that any leader
+ * acknowledged before this call.
  *
- * @throws BellwetherError NOT_LEADER or NO_LEADER when this broker does not lead, or stops before a quorum
- * has confirmed it; NOT_ENOUGH_REPLICAS, TOO_MANY_READS; REQUEST_TIMEOUT after `timeoutMs`.
+ * @throws BellwetherError NOT_LEADER or NO_LEADER if this broker is not the leader or steps down before a quorum
+ * confirms it; NOT_ENOUGH_REPLICAS; TOO_MANY_READS; REQUEST_TIMEOUT after `timeoutMs`.
  */
 export function confirmed(clock: Clock, read: Read, timeoutMs: number): Promise<void> {
   const { group, subject, elsewhere } = read;

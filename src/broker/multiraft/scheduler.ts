@@ -1,7 +1,6 @@
 /**
- * The ready loop: drives all groups of a broker. One pass takes every group that has something to do,
- * puts all their writes on one journal write, and sends each peer what all groups have for it. Groups
- * with nothing to do cost nothing.
+ * The ready loop, which drives all Raft groups on a broker. Each pass processes the groups that have pending work,
+ * combines their writes into one journal write, and batches their messages by peer. Idle groups cost nothing.
  */
 
 import type { GroupId } from '../../raft/types.js';
@@ -12,23 +11,26 @@ import type { RaftGroup } from './raft-group.js';
 import type { Outbox } from './outbox.js';
 import type { DamagedSegmentError } from '../../storage/format/damaged-segment-error.js';
 
-/** How long after its last write a broker counts as idle. */
+/** Time without writes after which the broker is considered idle. */
 const IDLE_AFTER_MS = 2_000;
-/** Time for which this process was held up that is added to the deadlines of elections: from, and at most. */
+/** Minimum event loop lag for which election deadlines are extended. */
 const ELECTION_LAG_MS_MIN = 5;
-/** Time for which this process was held up that is added to the deadlines of elections: from, and at most. */
+/** Maximum time by which event loop lag extends an election deadline. */
 const ELECTION_LAG_MS_MAX = 200;
-/** A pass of the ready loop that follows another one sooner waits for the rest of the input at hand. */
+/**
+ * If a ready loop pass is requested less than this long after the previous one, it is deferred until pending I/O
+ * has been processed.
+ */
 export const REST_MS = 0.1;
 /**
- * Groups that are driven, made, or told of a link in one turn of the event loop. With more of them at a time, heartbeats
- * would wait for so long that peers took the broker for dead.
+ * Maximum number of Raft groups that the ready loop processes in one event loop iteration. Larger batches would
+ * delay heartbeats for so long that peers would suspect this broker.
  */
 const GROUPS_PER_TURN_MAX = 256;
-/** It counts as over after this time without more; until then the ready loop gathers more input before each pass. */
+/** Delay before each ready loop pass under heavy load, so that each pass handles a larger batch of input. */
 const HEAVY_PASS_MS = 4;
 
-/** What the loop needs of the journal. */
+/** The subset of `Journal` that the ready loop depends on. */
 type WrittenTo = Pick<Journal, 'listen' | 'submit'>;
 
 interface Submitted {
@@ -37,19 +39,22 @@ interface Submitted {
   readonly groups: readonly RaftGroup[];
 }
 
-/** Since when releases know segments that are files of the journal (src/base/feature-level.ts). */
+/** First feature level at which journal files may be adopted as segments (see src/base/feature-level.ts). */
 const KEPT_FILES_LEVEL = 2;
 
 export interface SchedulerEvents {
-  /** A group went through the loop; its role, term or commit index may have changed. */
+  /**
+   * Called after the ready loop has processed a Raft group. The group's role, term or commit index may have
+   * changed.
+   */
   groupAdvanced(group: RaftGroup): void;
-  /** True while there is so much to do that each pass had better do more. */
+  /** Returns whether the broker is under heavy load, in which case each pass should batch more input. */
   isHeavy(): boolean;
-  /** That is in force in the cluster. */
+  /** Returns the cluster's active feature level. */
   featureLevel(): number;
-  /** As `JournalListener.mend`. */
+  /** Repairs a corrupt segment on behalf of the journal. See `JournalListener`. */
   mend(group: GroupId, damage: DamagedSegmentError): Promise<void>;
-  /** The disk failed, or an invariant is broken: nothing is driven any more. */
+  /** Called when the disk fails or an invariant is violated. The ready loop has stopped at that point. */
   failed(error: unknown): void;
 }
 
@@ -62,10 +67,10 @@ export class Scheduler {
   readonly #deadlines = new DeadlineQueue();
   #ready = new Set<RaftGroup>();
   #submitted: Submitted[] = [];
-  /** Writes that belong to no group's Ready, such as the end of a group. */
+  /** Journal writes that are not part of any group's `Ready`, such as the deletion of a Raft group. */
   #extraWrites: JournalWrite[] = [];
   #passPlanned = false;
-  /** When a pass was planned last. */
+  /** Time at which the last pass was scheduled. */
   #plannedMs = -Infinity;
   #stopped = false;
   #timerMs = Infinity;
@@ -98,12 +103,12 @@ export class Scheduler {
     return this.#groups;
   }
 
-  /** When the oldest write that the disk has not confirmed was submitted; Infinity for none. */
+  /** Submission time of the oldest write that is not yet durable, or Infinity if there is none. */
   get oldestWriteMs(): number {
     return this.#submitted[0]?.atMs ?? Infinity;
   }
 
-  /** True once nothing was written for a while. */
+  /** Whether the broker has written nothing for `IDLE_AFTER_MS`. */
   get isIdle(): boolean {
     return this.#clock.monotonicMs() - this.#lastWriteMs > IDLE_AFTER_MS;
   }
@@ -117,7 +122,7 @@ export class Scheduler {
     group.wake();
   }
 
-  /** Drops a group, here or only on disk, and all it has there. */
+  /** Deletes a Raft group and all its data on disk. The group does not have to be running. */
   remove(id: GroupId): void {
     const group = this.#groups.get(id);
     if (group !== undefined) this.#ready.delete(group);
@@ -126,13 +131,13 @@ export class Scheduler {
     this.#plan();
   }
 
-  /** Drives a group no more; all it has on disk stays. */
+  /** Stops driving a Raft group but retains its data on disk. */
   leave(group: RaftGroup): void {
     this.#ready.delete(group);
     this.#groups.delete(group.id);
   }
 
-  /** Has what the outbox holds sent with the next pass. */
+  /** Schedules a pass to send the messages in the outbox. */
   wakeOutbox(): void {
     this.#plan();
   }
@@ -158,8 +163,9 @@ export class Scheduler {
     }
     const hasRested = nowMs - this.#plannedMs >= REST_MS;
     this.#plannedMs = nowMs;
-    // Nothing is gained by waiting then: what comes while this is written shares the next write. A turn of the event
-    // loop, and with it another one before the sockets are written to, is a good part of what a record alone takes.
+    // If no write is in flight and the loop was idle, run the pass right away; input that arrives during this write
+    // joins the next one. Deferring would add one event loop iteration here and another before the socket writes,
+    // which is a large part of the latency of a single record.
     if (hasRested && this.#submitted.length === 0) this.#clock.soon(pass);
     else this.#clock.defer(pass);
   }
@@ -181,7 +187,7 @@ export class Scheduler {
   #pass(): void {
     const nowMs = this.#clock.monotonicMs();
     const ready = this.#takeReady();
-    // A group that was dropped may be made anew in this pass: the end of the old one goes first.
+    // A deleted Raft group may be recreated in this pass, so write the deletion first.
     this.#submitExtra();
     const writes: JournalWrite[] = [];
     const wrote: { group: RaftGroup; raftSequence: number }[] = [];
@@ -198,7 +204,7 @@ export class Scheduler {
       this.#lastWriteMs = nowMs;
       this.#submitted.push({ journalSequence, atMs: nowMs, groups: wrote.map(({ group }) => group) });
     }
-    // And behind what was written for it in this pass.
+    // If a Raft group was deleted during this pass, write the deletion after the group's other writes.
     this.#submitExtra();
     this.#outbox.flush();
     this.#armTimer(nowMs);
@@ -226,14 +232,17 @@ export class Scheduler {
     this.#extraWrites = [];
   }
 
-  /** Goes on in the same turn: what waited for the disk must not wait for the loop as well. */
+  /**
+   * Handles a completed journal write and runs a pass synchronously, so that work that waited for the disk does not
+   * also wait for the event loop.
+   */
   #durable(sequence: number): void {
     const nowMs = this.#clock.monotonicMs();
     let done = 0;
     for (const { journalSequence, groups } of this.#submitted) {
       if (journalSequence > sequence) break;
       for (const group of groups) {
-        // What a dropped replica had says nothing any more.
+        // Ignore writes of a replica that has been removed in the meantime.
         if (this.#groups.get(group.id) !== group) continue;
         group.persisted(nowMs, sequence, this.#outbox);
         this.#ready.add(group);
@@ -253,7 +262,8 @@ export class Scheduler {
     this.#cancelTimer = this.#clock.schedule(firstMs - nowMs, () => {
       this.#timerMs = Infinity;
       const lateMs = this.#clock.monotonicMs() - firstMs;
-      // What peers have sent meanwhile is taken in first: it may be the answer that is waited for.
+      // Process pending input from peers first, because it may contain the response that the deadline is waiting
+      // for.
       this.#clock.defer(() => {
         this.#guarded(() => {
           this.#tickDue(lateMs);
@@ -263,8 +273,9 @@ export class Scheduler {
   }
 
   /**
-   * If this event loop was late, as when all groups of a broker elect, its peers were probably late too. Election
-   * deadlines move back by the same time, or hundreds of votes split.
+   * Ticks the Raft groups whose deadline has passed. If this event loop was delayed, for example because all groups
+   * are holding elections, the peers were probably delayed too. Election deadlines are therefore extended by the
+   * same lag, which avoids hundreds of split votes.
    */
   #tickDue(lateMs: number): void {
     const nowMs = this.#clock.monotonicMs();

@@ -1,6 +1,6 @@
 /**
- * Brings the votes of many groups back into the one call that asked for them. A vote is answered only
- * when it is durable, and the groups get there one by one.
+ * Collects the vote responses of many Raft groups into the response to one batched vote request. Each group
+ * responds only after its vote is durable, so the responses arrive at different times.
  */
 
 import type { VoteReply, VoteRequest } from '../../raft/messages.js';
@@ -20,7 +20,9 @@ export class VoteExchange {
     this.#clock = clock;
   }
 
-  /** Resolves with the answers once all are in, or with those that are after `voteWaitMs`. */
+  /**
+   * Resolves when all vote responses have arrived, or after `LIMITS.voteWaitMs` with the responses received so far.
+   */
   collect(requests: readonly InGroup<VoteRequest>[]): Promise<readonly InGroup<VoteReply>[]> {
     return new Promise((resolve) => {
       const replies: InGroup<VoteReply>[] = [];
@@ -45,7 +47,7 @@ export class VoteExchange {
     });
   }
 
-  /** Passes an answer on to the call that waits for it, if one still does. */
+  /** Delivers a vote response to the request that is waiting for it, if any. */
   answer(reply: InGroup<VoteReply>): void {
     const key = replyKey(reply);
     const waiting = this.#waiting.get(key);
@@ -53,7 +55,7 @@ export class VoteExchange {
     for (const answer of waiting ?? []) answer(reply);
   }
 
-  /** Answers every call with what there is: no more votes come from here. */
+  /** Completes all pending requests with the responses received so far. Called when the broker stops. */
   close(): void {
     for (const finish of [...this.#open]) finish();
   }

@@ -1,18 +1,30 @@
-/** A consumer group is deleted while it has no members only: they would begin anew, and read again what they had committed. */
+/**
+ * A consumer group can be deleted only if it has no members. Active members would lose their committed offsets and
+ * consume records again.
+ */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { GroupRegistry } from '../../groups/group-registry.js';
 import type { GroupId } from '../../raft/types.js';
 import type { RequestedCommit } from './offset-commits.js';
 
-/** To be asked where a commit or deletion is appended. @throws BellwetherError INVALID_REQUEST */
+/**
+ * Rejects the deletion of a consumer group that has members. Call it on the broker that appends the offset commit
+ * or deletion.
+ *
+ * @throws BellwetherError INVALID_REQUEST
+ */
 export function checkNoMembers(
   groups: GroupRegistry,
   partition: GroupId,
   { group, deletes = false }: Pick<RequestedCommit, 'group' | 'deletes'>,
 ): void {
   if (!deletes || !groups.hasMembers(partition, group)) return;
-  throw new BellwetherError('INVALID_REQUEST', `group: ${group} has members: stop them first`, {
-    metadata: { field: 'group', value: group },
-  });
+  throw new BellwetherError(
+    'INVALID_REQUEST',
+    `group: consumer group ${group} has active members; stop them first`,
+    {
+      metadata: { field: 'group', value: group },
+    },
+  );
 }

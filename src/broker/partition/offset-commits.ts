@@ -1,6 +1,6 @@
 /**
- * Offset commits that the leader of a partition has under way: the log decides each as it is applied, in
- * order with all others, and here its proposer hears what became of it.
+ * Tracks the in-flight offset commits of a partition leader. Each commit is accepted or fenced when it is applied,
+ * in log order, and the result is returned to the request that proposed it.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -11,42 +11,43 @@ import type { Clock } from '../base/clock.js';
 import { append, committed, leadershipLost, type Proposal } from '../multiraft/proposals.js';
 import type { Subject } from '../base/errors.js';
 
-/** As a member of the group asks for it: the leader says when that was. A deletion names its time itself. */
+/** An offset commit request. The leader assigns the commit time, except that a deletion may specify its own. */
 export type RequestedCommit = Omit<OffsetCommit, 'committedAtMs'> &
   Partial<Pick<OffsetCommit, 'committedAtMs'>>;
 
-/** Where the settlement of a commit of this broker goes. */
+/** Receives the result of an offset commit that this broker proposed. */
 interface Slot {
   settlement: CommitSettlement | undefined;
 }
 
 export class OffsetCommits {
   readonly #clock: Clock;
-  /** By index; a newer commit takes the place of one that was lost at the same index. */
+  /** Result slots by log index. A newer commit replaces a commit that was lost at the same index. */
   readonly #slots = new Map<LogIndex, Slot>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Takes in what the log came to when it applied a commit, whoever proposed it. */
+  /** Receives the result of every applied offset commit, including those that other brokers proposed. */
   readonly settled = (settlement: CommitSettlement): void => {
     const slot = this.#slots.get(settlement.index);
     if (slot !== undefined) slot.settlement = settlement;
   };
 
   /**
-   * Appends a commit and resolves with its index once it took effect.
+   * Appends an offset commit and resolves with its log index after it has been applied.
    *
-   * @throws BellwetherError FENCED_GENERATION (NOT_APPLIED); LEADERSHIP_LOST (UNKNOWN) also when the state has
-   * come from another leader's snapshot meanwhile, which does not tell; or as a produce with acks all.
+   * @throws BellwetherError FENCED_GENERATION (NOT_APPLIED); LEADERSHIP_LOST (UNKNOWN), which includes the case
+   * that a snapshot from another leader covered the entry, so that its result is unknown; or any error of a produce
+   * request with acks=all.
    */
   async commit(
     proposalOf: (kind: typeof ENTRY_KIND.COMMIT_OFFSETS, payload: Uint8Array) => Proposal,
     commit: RequestedCommit,
     timeoutMs: number,
   ): Promise<LogIndex> {
-    // A clock may tell fractions of a millisecond, or a time before 1970.
+    // The wall clock may return a fractional or negative value.
     const nowMs = Math.max(0, Math.floor(this.#clock.wallMs()));
     const committedAtMs = commit.deletes === true ? (commit.committedAtMs ?? nowMs) : nowMs;
     const payload = encodeOffsetCommit({ ...commit, committedAtMs });
@@ -69,11 +70,11 @@ export class OffsetCommits {
 
 function fenced({ topic, partition }: Subject, commit: RequestedCommit, stored: number): BellwetherError {
   const { group, generation, claim } = commit;
-  const given = generation === undefined ? 'no generation' : `generation ${String(generation)}`;
+  const given = generation === undefined ? 'without a generation' : `with generation ${String(generation)}`;
   return new BellwetherError(
     'FENCED_GENERATION',
-    `group ${group} has generation ${String(stored)} in ${topic}/${String(partition)}: ${given} may not ` +
-      `${claim ? 'be claimed' : 'commit'} any more`,
+    `consumer group ${group} is at generation ${String(stored)} in ${topic}/${String(partition)}, so ` +
+      `a ${claim ? 'claim' : 'commit'} ${given} is fenced`,
     {
       metadata: {
         topic,

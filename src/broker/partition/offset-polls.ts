@@ -1,9 +1,9 @@
-/** The calls that wait for the records of one partition to reach an offset. */
+/** The long polls that are waiting for a partition's high watermark to pass an offset. */
 
 import type { Offset } from '../../records/offset.js';
 import type { Clock } from '../base/clock.js';
 
-/** Long polls that wait at one partition; further ones are answered at once, empty. */
+/** Maximum number of long polls waiting on one partition. Further polls return immediately with no records. */
 const POLLS_MAX = 10_000;
 
 interface Poll {
@@ -19,7 +19,10 @@ export class OffsetPolls {
     this.#clock = clock;
   }
 
-  /** Has `wake` called whenever there may be something at `offset`. The returned function ends that. */
+  /**
+   * Registers `wake` to be called whenever a record may be available at `offset`. Returns a function that
+   * unregisters it.
+   */
   add(offset: Offset, wake: () => void): () => void {
     const poll: Poll = { offset, wake };
     this.#polls.add(poll);
@@ -29,8 +32,8 @@ export class OffsetPolls {
   }
 
   /**
-   * Resolves once there may be something at `offset`, when `signal` is aborted, and after `waitMs` at the latest; at once
-   * when too many wait.
+   * Resolves when a record may be available at `offset`, when `signal` is aborted, or after `waitMs`. Resolves
+   * immediately if `POLLS_MAX` polls are already waiting.
    */
   reached(offset: Offset, waitMs: number, signal?: AbortSignal): Promise<void> {
     if (this.#polls.size >= POLLS_MAX || signal?.aborted === true) return Promise.resolve();
@@ -47,7 +50,7 @@ export class OffsetPolls {
     });
   }
 
-  /** Wakes whoever waits for an offset below this one. */
+  /** Wakes the polls that are waiting for an offset below `offset`. */
   wakeBelow(offset: Offset): void {
     for (const poll of this.#polls) if (poll.offset < offset) poll.wake();
   }

@@ -1,4 +1,4 @@
-/** One replica of one partition on this broker: appends, reads, and waits at the high watermark. */
+/** This broker's replica of one partition. It handles appends, reads and long polls at the high watermark. */
 
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { PartitionAssignment } from '../../cluster/cluster-types.js';
@@ -20,25 +20,31 @@ import type { RaftGroup, GroupMachine } from '../multiraft/raft-group.js';
 import { checkSnapshotForm } from '../base/known-forms.js';
 import { OffsetCommits, type RequestedCommit } from './offset-commits.js';
 import { OffsetPolls } from './offset-polls.js';
-import { append, committed, durable, type Proposal } from '../multiraft/proposals.js';
+import { append, type Awaited, committed, durable, type Proposal } from '../multiraft/proposals.js';
 import { readBatches, readFirstAtTime } from './read-batches.js';
-import { confirmed } from '../multiraft/reads.js';
+import { confirmed, type Read } from '../multiraft/reads.js';
 import { offsetOutOfRange, refusedSequence, tooManyConsumerGroups } from '../base/errors.js';
 
-/** Bytes that the consumer groups of one partition may take, half a million of them; beyond it none is added. */
+/**
+ * Maximum size of the committed offsets stored in one partition, enough for about 500,000 consumer groups. At this
+ * limit, commits from new groups are rejected.
+ */
 export const CONSUMER_GROUP_BYTES_MAX = 33_554_432;
 
-/** How much must have happened before a produce is answered: none, the leader's disk, a quorum. */
+/** When a produce request is acknowledged: immediately, after the leader's fsync, or after a quorum has fsynced. */
 export type Acks = 'none' | 'leader' | 'all';
 
 export interface Produced {
-  /** Undefined with acks none: nothing is promised. */
+  /** Offset of the batch's first record. Undefined with acks=0, which guarantees nothing. */
   readonly baseOffset: Offset | undefined;
   readonly term: number;
   readonly recordCount: number;
-  /** The batch was there already: offset and term are those of the first time. */
+  /** Whether the batch was already in the log. If so, the offset and term are those of the original append. */
   readonly isDuplicate: boolean;
-  /** The time that all records of the batch have, where the topic, or the producer, wants that of the broker. */
+  /**
+   * Timestamp that the broker assigned to all records in the batch. Set only if the topic or the producer uses log
+   * append time.
+   */
   readonly appendedMs?: number;
 }
 
@@ -50,7 +56,7 @@ export interface ProduceOptions {
 }
 
 export interface Fetched {
-  /** Record batches in offset order; the first may begin below the offset asked for. */
+  /** Record batches in offset order. The first batch may start before the requested offset. */
   readonly batches: readonly Uint8Array[];
   readonly highWatermark: Offset;
   readonly logStartOffset: Offset;
@@ -60,7 +66,7 @@ type Duplicate = Extract<SequenceVerdict, { readonly kind: 'duplicate' }>;
 type Refusal = Extract<SequenceVerdict, { readonly kind: 'outOfOrder' | 'fenced' }>;
 
 export class PartitionHost implements GroupMachine {
-  /** As the metadata has it now. */
+  /** The partition's replica assignment in the current cluster metadata. */
   assignment: PartitionAssignment;
   readonly log = new PartitionLog();
   readonly #clock: Clock;
@@ -85,7 +91,7 @@ export class PartitionHost implements GroupMachine {
     this.#polls = new OffsetPolls(clock);
   }
 
-  /** Called once, when the group of this machine is made. */
+  /** Connects this state machine to its Raft group. Called once, when the group is created. */
   attach(group: RaftGroup): void {
     this.#group = group;
   }
@@ -99,7 +105,10 @@ export class PartitionHost implements GroupMachine {
     return this.#config().segment_bytes;
   }
 
-  /** What is compacted needs segments of its own. */
+  /**
+   * Whether journal files may be adopted as segments. Compacted topics need dedicated segments that the log cleaner
+   * can rewrite.
+   */
   get mayKeepFiles(): boolean {
     return this.#config().cleanup_policy === 0;
   }
@@ -116,7 +125,7 @@ export class PartitionHost implements GroupMachine {
     this.log.truncatedFrom(index);
   }
 
-  /** @throws UnknownFormError for a snapshot of a later release. */
+  /** @throws UnsupportedFormatError if the snapshot has a format from a newer release. */
   restored(snapshot: Snapshot): void {
     checkSnapshotForm(this.assignment.group, snapshot.data);
     this.log.restored(snapshot);
@@ -131,14 +140,16 @@ export class PartitionHost implements GroupMachine {
     return this.log.resumed(state.data);
   }
 
-  /** Nothing more happens here: whoever waits is sent elsewhere (I19). */
+  /**
+   * Marks the replica as removed and completes all pending requests, so that clients retry on another broker (I19).
+   */
   dropped(): void {
     this.#isDropped = true;
     this.#group?.dropped();
     this.endPolls();
   }
 
-  /** Answers whoever waits for a record with none. */
+  /** Completes all pending long polls with no records. */
   endPolls(): void {
     this.#polls.wakeAll();
   }
@@ -160,11 +171,12 @@ export class PartitionHost implements GroupMachine {
   }
 
   /**
-   * Appends one validated batch; the leader stamps offset and term into it in place. A batch of an
-   * idempotent producer that is in the log already is not appended again, but acknowledged as the first
-   * one is: never before that one is.
+   * Appends one validated batch. The leader writes the base offset and term into the batch in place. A duplicate
+   * batch from an idempotent producer is not appended again. It is acknowledged with the original offset, and never
+   * before the original batch.
    *
-   * `appended` is called once the batch has its place in the log. `times` gets what comes about here.
+   * `appended` is called when the batch has been appended to the log. `times` receives the timestamp of each write
+   * phase.
    */
   async produce(
     batch: Uint8Array,
@@ -174,14 +186,15 @@ export class PartitionHost implements GroupMachine {
     const deadlineMs = this.#clock.monotonicMs() + timeoutMs;
     let verdict = this.#sequenceOf(header);
     if (isRefusal(verdict)) {
-      // One that was deposed and does not know it must not refuse for good what its successor would take.
+      // Confirm leadership first. A stale leader must not return a fatal error for a batch that the current leader
+      // would accept.
       await this.confirmLeadership(timeoutMs);
       verdict = this.#sequenceOf(header);
       if (isRefusal(verdict)) throw refusedSequence(verdict, header, this.assignment);
     }
     const leftMs = deadlineMs - this.#clock.monotonicMs();
     if (verdict.kind === 'duplicate') return this.#acknowledgeAgain(verdict, header, acks, leftMs);
-    // No wait from the look at the sequence to the append: batches in flight follow each other.
+    // Do not await between the sequence check and the append, so that in-flight batches stay in order.
     const baseOffset = this.log.logEndOffset;
     stampBatch(batch, baseOffset, this.group.raft.term);
     const proposal = this.#proposal(ENTRY_KIND.RECORD_BATCH, batch);
@@ -205,7 +218,7 @@ export class PartitionHost implements GroupMachine {
     return header.producerId < 0 ? { kind: 'next' } : this.log.producers.check(header);
   }
 
-  /** Answers a batch that is in the log as the one that came first is answered, and no earlier. */
+  /** Acknowledges a duplicate batch after the original batch has met the requested acks level. */
   async #acknowledgeAgain(
     { batch, index }: Duplicate,
     { recordCount }: BatchHeader,
@@ -217,7 +230,7 @@ export class PartitionHost implements GroupMachine {
     const { group } = this;
     const isThere = index === undefined || (acks === 'leader' && index <= group.raft.durableIndex);
     if (!isThere) {
-      const proposal = { group, subject: this.assignment, elsewhere: this.#elsewhere };
+      const proposal: Awaited = { group, subject: this.assignment, elsewhere: this.#elsewhere };
       const wait = acks === 'all' ? committed : durable;
       await wait(this.#clock, proposal, { index, term }, timeoutMs);
     }
@@ -225,9 +238,9 @@ export class PartitionHost implements GroupMachine {
   }
 
   /**
-   * Stores a consumer group's offset, or deletes it; resolves with the entry's index once it took effect.
+   * Commits or deletes a consumer group's offset. Resolves with the entry's log index after it has been applied.
    *
-   * @throws BellwetherError TOO_MANY_CONSUMER_GROUPS for a new group, or as OffsetCommits.commit.
+   * @throws BellwetherError TOO_MANY_CONSUMER_GROUPS for a new group, or any error of `OffsetCommits.commit`.
    */
   async commitOffset(commit: RequestedCommit, timeoutMs: number): Promise<LogIndex> {
     const isNew = commit.deletes !== true && this.log.committedOffset(commit.group) === undefined;
@@ -238,8 +251,8 @@ export class PartitionHost implements GroupMachine {
   }
 
   /**
-   * What a consumer group has committed, once a quorum has confirmed that this replica leads: one that was deposed and
-   * does not know it would tell an older offset.
+   * Returns a consumer group's committed offset. A quorum first confirms this replica's leadership, because a stale
+   * leader could return an outdated offset.
    */
   async committedOffset(consumerGroup: string, timeoutMs: number): Promise<ConsumerGroupOffset | undefined> {
     await this.confirmLeadership(timeoutMs);
@@ -247,10 +260,11 @@ export class PartitionHost implements GroupMachine {
   }
 
   /**
-   * Deletes all records below `before`, or all committed ones; resolves with the log start offset once that
-   * is committed. Nothing is left to do when the log begins there already.
+   * Deletes all records below `before`, or all committed records. Resolves with the new log start offset after the
+   * deletion is committed. Does nothing if the log start offset is already at or above `before`.
    *
-   * @throws BellwetherError OFFSET_OUT_OF_RANGE beyond the high watermark: only what is committed may go.
+   * @throws BellwetherError OFFSET_OUT_OF_RANGE if `before` is above the high watermark, because only committed
+   * records can be deleted.
    */
   async deleteRecords(before: Offset | 'all', timeoutMs: number): Promise<Offset> {
     const { highWatermark, logStartOffset } = this.log;
@@ -265,16 +279,20 @@ export class PartitionHost implements GroupMachine {
   }
 
   /**
-   * Resolves once a quorum has confirmed that this replica leads: the log then has all that was
-   * acknowledged before the call. Fails as `confirmed` of reads.ts.
+   * Resolves after a quorum has confirmed that this replica is the leader. The log then contains every write that
+   * was acknowledged before this call. Throws the same errors as `confirmed` in reads.ts.
    */
   confirmLeadership(timeoutMs: number): Promise<void> {
     const { group, assignment } = this;
-    const read = { group, subject: assignment, elsewhere: this.#elsewhere };
+    const read: Read = { group, subject: assignment, elsewhere: this.#elsewhere };
     return confirmed(this.#clock, read, timeoutMs);
   }
 
-  /** Waits up to `waitMs` for a committed record at `offset`, or until `signal` is aborted. @throws As `checkOffset` */
+  /**
+   * Waits up to `waitMs` for a committed record at `offset`, or until `signal` is aborted.
+   *
+   * @throws BellwetherError OFFSET_OUT_OF_RANGE
+   */
   async poll(offset: number, waitMs: number, signal?: AbortSignal): Promise<void> {
     this.checkOffset(offset);
     if (offset >= this.log.highWatermark && waitMs > 0)
@@ -282,9 +300,11 @@ export class PartitionHost implements GroupMachine {
   }
 
   /**
-   * Reads committed batches from `offset` on, up to `bytesMax` (the first batch always).
+   * Reads up to `bytesMax` bytes of committed batches, starting at `offset`. The first batch is returned even if it
+   * is larger.
    *
-   * @throws BellwetherError OFFSET_OUT_OF_RANGE below the log start or beyond the log end.
+   * @throws BellwetherError OFFSET_OUT_OF_RANGE if `offset` is below the log start offset or above the log end
+   * offset.
    */
   async fetch(offset: number, bytesMax: number): Promise<Fetched> {
     if (this.#isDropped) throw this.#elsewhere();
@@ -298,7 +318,10 @@ export class PartitionHost implements GroupMachine {
     return { batches, highWatermark, logStartOffset };
   }
 
-  /** The first committed record with at least this timestamp, in offset order; undefined when there is none. */
+  /**
+   * Returns the first committed record, in offset order, whose timestamp is at least `timestampMs`, or undefined if
+   * there is none.
+   */
   async firstAtTime(timestampMs: number, decompress: Decompress): Promise<TimedOffset | undefined> {
     const { log, appliedIndex } = this.group;
     const found = await readFirstAtTime(log, this.log, appliedIndex, { timestampMs, decompress });
@@ -306,7 +329,10 @@ export class PartitionHost implements GroupMachine {
     return found;
   }
 
-  /** True once the high watermark has moved; false when it does not within `waitMs`, or nothing may wait. */
+  /**
+   * Waits up to `waitMs` for the high watermark to advance and returns whether it did. Returns false immediately if
+   * too many polls are waiting.
+   */
   async advanced(waitMs: number): Promise<boolean> {
     const { highWatermark } = this.log;
     await this.#polls.reached(highWatermark, waitMs);
@@ -314,18 +340,22 @@ export class PartitionHost implements GroupMachine {
   }
 
   /**
-   * Calls back once there may be something to read at `offset`: records, or the end of this replica. At once when
-   * there is already. The returned function stops waiting. The caller bounds how many wait.
+   * Registers a callback that runs when records may be available at `offset` or the replica is removed. If either
+   * is already the case, the callback runs immediately. Returns a function that cancels the wait. The caller must
+   * limit the number of waiters.
    */
   onReached(offset: number, woken: () => void): () => void {
     if (this.#isDropped || offset < this.log.highWatermark) woken();
     return this.#polls.add(asOffset(offset), woken);
   }
 
-  /** @throws BellwetherError OFFSET_OUT_OF_RANGE below the log start or, where this replica leads, beyond the log end */
+  /**
+   * @throws BellwetherError OFFSET_OUT_OF_RANGE if `offset` is below the log start offset or, on the leader, above
+   * the log end offset.
+   */
   checkOffset(offset: number): void {
     const { logStartOffset, logEndOffset } = this.log;
-    // A follower may not have heard yet of records that a reader has seen at the leader.
+    // A follower may not have replicated records that a consumer has already read from the leader.
     const end = this.leads ? logEndOffset : Infinity;
     if (offset >= logStartOffset && offset <= end) return;
     throw this.#outOfRange(offset, logEndOffset);

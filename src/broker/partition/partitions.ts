@@ -1,4 +1,4 @@
-/** The replicas of partitions that this broker keeps, as the cluster metadata wants them. */
+/** Creates and deletes this broker's partition replicas to match the cluster metadata. */
 
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { ClusterChange, PartitionAssignment } from '../../cluster/cluster-types.js';
@@ -11,26 +11,29 @@ import type { RaftGroup } from '../multiraft/raft-group.js';
 import type { GroupSpec } from '../multiraft/raft-group-factory.js';
 import type { LeaderTable } from '../base/leader-table.js';
 import { LIMITS } from '../base/limits.js';
-import { PacedGroups } from '../multiraft/paced-groups.js';
+import { type Pace, PacedGroups } from '../multiraft/paced-groups.js';
 import { PartitionHost } from './partition-host.js';
 import type { Workload } from '../base/workload.js';
 import type { Subject } from '../base/errors.js';
 import { DamagedSegmentError } from '../../storage/format/damaged-segment-error.js';
 
-/** The same for new ones: nobody waits for them as for those, and other topics must not notice. */
-const NEW_GROUPS_PACE = { atOnceMax: 96, unsettledMax: 96, lookMs: 75, takeMs: 4, isGentle: true };
-/** Pause before a replica whose log was damaged when the broker started is made again. */
+/**
+ * Throttle for creating the replicas of new partitions. The rate is lower than for existing replicas, because new
+ * partitions are less urgent and creating them must not slow down other topics.
+ */
+const NEW_GROUPS_PACE: Pace = { atOnceMax: 96, unsettledMax: 96, lookMs: 75, takeMs: 4, isGentle: true };
+/** Backoff before retrying the creation of a replica whose log was found corrupt at startup. */
 const REPAIR_RETRY_MS = 200;
 
 export interface PartitionsContext {
   readonly self: BrokerId;
-  /** Identity of this broker's disk. */
+  /** UUID that identifies this broker's data directory. */
   readonly incarnation: string;
   readonly clock: Clock;
   readonly table: LeaderTable;
   readonly workload: Workload;
   state(): ClusterState;
-  /** Groups that the disk holds and nobody has claimed since the start. */
+  /** Raft groups that were recovered from disk and have not been created since startup. */
   readonly unclaimed: { has(group: GroupId): boolean; keys(): Iterable<GroupId> };
   elsewhere(group: GroupId, subject: Subject): BellwetherError;
   createGroup(
@@ -38,9 +41,9 @@ export interface PartitionsContext {
     spec: Pick<GroupSpec, 'voters' | 'votesFrom' | 'founder'>,
     machine: PartitionHost,
   ): RaftGroup;
-  /** Ends the group on this broker, with all that it has on disk. */
+  /** Removes the Raft group from this broker and deletes its data. */
   dropGroup(group: GroupId): void;
-  /** Runs it; a broken invariant ends the broker. */
+  /** Runs a function and fails the broker if it throws. */
   readonly guarded: (act: () => void) => void;
   log(message: string, facts: Readonly<Record<string, unknown>>, level?: 'warn'): void;
 }
@@ -48,7 +51,10 @@ export interface PartitionsContext {
 export class Partitions {
   readonly #context: PartitionsContext;
   readonly #hosts = new Map<GroupId, PartitionHost>();
-  /** Those that are there already, as at a start, and new ones. */
+  /**
+   * Creation queue for the replicas of existing partitions, for example at startup. `#new` is the queue for new
+   * partitions.
+   */
   readonly #known: PacedGroups;
   readonly #new: PacedGroups;
   #waitSaidMs = -Infinity;
@@ -60,7 +66,7 @@ export class Partitions {
     const isSettled = (group: GroupId): boolean =>
       !this.#hosts.has(group) || table.leaderOf(group) !== undefined;
     this.#known = new PacedGroups({ clock, workload, look, isSettled });
-    // A founder needs nobody's vote, so none of them waits for the others.
+    // An initial leader needs no election, so its Raft group counts as settled immediately.
     const isFounded = (group: GroupId): boolean => context.state().isFounded(group) || isSettled(group);
     this.#new = new PacedGroups({
       clock,
@@ -71,32 +77,33 @@ export class Partitions {
     });
   }
 
-  /** This broker's replica; undefined when it keeps none. */
+  /** Returns this broker's replica of a partition, or undefined if it has none. */
   get(group: GroupId): PartitionHost | undefined {
     return this.#hosts.get(group);
   }
 
-  /** True for a group whose replica may be made here in a moment. */
+  /** Returns whether the Raft group is queued, so that its replica may soon be created on this broker. */
   isAwaited(group: GroupId): boolean {
     return this.#known.has(group) || this.#new.has(group);
   }
 
-  /** Makes the replica of a new partition before its turn: somebody writes to it. */
+  /** Creates the replica of a new partition immediately, bypassing the throttle, because a request needs it. */
   hurry(group: GroupId): void {
     this.#new.hurry(group);
   }
 
-  /** Answers whoever waits for a record with none. */
+  /** Completes all pending long polls with no records. */
   endPolls(): void {
     for (const host of this.#hosts.values()) host.endPolls();
   }
 
   /**
-   * Goes by where the metadata stands now, not by what it was at each change: many come at once to a broker
-   * that starts, or was cut off. A replica that went and came back meanwhile stays, with all that it has.
+   * Reconciles the local replicas with the current metadata instead of replaying each change, because a broker that
+   * restarts or reconnects receives many changes together. A replica that was removed and added back in the
+   * meantime retains its data.
    *
-   * Until the metadata knows the broker with this disk it is a past of which the disk has no part: another
-   * one may have kept the replicas then, and what that one promised is not remembered here (B12).
+   * Changes are ignored until the broker is registered with its current incarnation. Earlier metadata may refer to
+   * replicas on a previous disk, whose votes and acknowledged entries are lost (B12).
    */
   metadataChanged(changes: readonly ClusterChange[]): void {
     if (!this.#isRegistered()) return;
@@ -110,8 +117,9 @@ export class Partitions {
   }
 
   /**
-   * Takes over a state whose history this broker has not followed. It is one that was committed, and names
-   * all partitions that there are: only so may the absence of one delete it (B4).
+   * Reconciles all local replicas with a metadata state whose individual changes this broker did not process. The
+   * state must be committed and list all partitions, because only then is it safe to delete a replica whose
+   * partition is absent (B4).
    */
   adopt(): void {
     if (!this.#isRegistered()) return;
@@ -133,22 +141,27 @@ export class Partitions {
     else if (state.isDeleted(group)) this.#drop(group);
   }
 
-  /** Keeps a replica while the metadata says so. A late one begins empty, with the first members of its group. */
+  /**
+   * Creates, updates or deletes the local replica to match the assignment. A replica that is added later starts
+   * with an empty log and the group's initial membership.
+   */
   #follow(assignment: PartitionAssignment): void {
     const { group } = assignment;
     const belongs = hostsOf(assignment).includes(this.#context.self);
     let host = this.#hosts.get(group);
     if (host !== undefined) host.assignment = assignment;
-    // What the disk holds of one that does not belong here tells itself whether it may go.
+    // Also load an unassigned replica that exists on disk, because its own log determines whether it can be
+    // deleted.
     else if (belongs || this.#context.unclaimed.has(group)) host = this.#create(assignment);
     if (!belongs && host !== undefined && !this.#isNamedLater(host)) this.#drop(group);
   }
 
-  /** Undefined while the log is being mended: it is tried again a little later. */
+  /** Creates the local replica. If its log must be repaired first, schedules a retry and returns undefined. */
   #create(assignment: PartitionAssignment): PartitionHost | undefined {
     const { group, initial: voters, membership } = assignment;
     const { clock, self, table } = this.#context;
-    // One that votes by what was reported has its log. Any other may have been here before, and was dropped.
+    // A replica that the metadata lists as a voter has its log and may vote immediately. Any other replica may have
+    // been deleted from this broker earlier, so it must catch up first.
     const votesFrom = membership.voters.includes(self) ? asLogIndex(0) : membership.index;
     const elsewhere = (): BellwetherError => this.#context.elsewhere(group, assignment);
     const config = (): TopicConfig =>
@@ -175,7 +188,11 @@ export class Partitions {
     const nowMs = clock.monotonicMs();
     if (nowMs >= this.#waitSaidMs + LIMITS.waitLogMs) {
       this.#waitSaidMs = nowMs;
-      this.#context.log('a replica waits until what is damaged in it is mended', { group, damage }, 'warn');
+      this.#context.log(
+        'a replica cannot start until its corrupt log has been repaired',
+        { group, damage },
+        'warn',
+      );
     }
     clock.schedule(REPAIR_RETRY_MS, () => {
       guarded(() => this.#look(group));
@@ -183,8 +200,9 @@ export class Partitions {
   }
 
   /**
-   * True while the group's own log names this replica in a membership that the metadata has not heard of yet:
-   * what it has may be counted on. The report of a later one ends that.
+   * Returns whether the group's log lists this replica in a membership that is newer than the cluster metadata. The
+   * replica must then be retained, because a quorum may depend on it, until a later membership is reported to the
+   * controller.
    */
   #isNamedLater({ assignment, group }: PartitionHost): boolean {
     const { index, membership } = group.raft.newestMembership;

@@ -1,4 +1,4 @@
-/** Reads the committed record batches of a partition: from an offset on, or the one of a time. */
+/** Reads a partition's committed record batches by offset or by timestamp. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { PartitionLog } from '../../log/partition-log.js';
 import { asLogIndex, ENTRY_KIND, type LogIndex } from '../../raft/types.js';
@@ -14,41 +14,44 @@ import { asOffset, type Offset } from '../../records/offset.js';
 import type { GroupLog } from '../../storage/raft-log/group-log.js';
 import type { Decompress } from '../base/broker-options.js';
 
-/** Read at a time while a time is looked for: what stands between two samples of a segment, mostly. */
+/**
+ * Number of bytes to read at a time in a timestamp search. This usually covers the range between two index entries
+ * of a segment.
+ */
 const SEARCH_BYTES = 64 * 1024;
 
 export interface BatchRange {
-  /** Entry to begin at: of the batch that holds `offset`, or of an earlier one in the same segment. */
+  /** Log index at which to start: the batch that contains `offset`, or an earlier batch in the same segment. */
   readonly first: LogIndex;
-  /** Last entry that may be read. */
+  /** Highest log index that may be read. */
   readonly last: LogIndex;
   readonly offset: Offset;
-  /** Payload bytes; the first batch is returned whatever its size. */
+  /** Maximum payload bytes to return. The first batch is returned even if it is larger. */
   readonly bytesMax: number;
 }
 
 /**
- * @returns Batches in offset order, the first of which holds `offset`, or follows where that was cleaned away; none when the
- * log was cut, or shed them, meanwhile.
+ * Returns batches in offset order. The first batch contains `offset`, or follows it if log compaction removed that
+ * offset. Returns no batches if they were truncated or deleted during the read.
  */
 export async function readBatches(log: GroupLog, range: BatchRange): Promise<Uint8Array[]> {
   const { first, offset } = range;
   return readFrom(log, await log.locate(first, { offset }), range);
 }
 
-/** What is looked for, and how to look into compressed batches. */
+/** The timestamp to search for, and the decompressor for compressed batches. */
 export interface TimeSearch {
   readonly timestampMs: number;
   readonly decompress: Decompress;
 }
 
 /**
- * Looks for the first record with at least a timestamp, in offset order, among those that are not deleted. Reads
- * one batch where all are known, what stands between two samples of a segment where they are not, and more only
- * where a producer gave a batch a greater time than its records have.
+ * Finds the first undeleted record, in offset order, whose timestamp is at least `search.timestampMs`. The search
+ * reads one batch if all batches are indexed in memory, and otherwise the range between two index entries of a
+ * segment. It reads more only if a producer set a batch's maximum timestamp higher than that of its records.
  *
- * @param last Last entry that may be read.
- * @returns Undefined when there is none; 'gone' when the log was cut, or shed the batch, meanwhile.
+ * @param last Highest log index that may be read.
+ * @returns Undefined if there is no such record, or 'gone' if the batch was truncated or deleted during the search.
  */
 export async function readFirstAtTime(
   log: GroupLog,
@@ -86,7 +89,7 @@ async function firstIn(
     const records = await decompress(batch.subarray(BATCH_HEADER_BYTES), compression);
     return records === undefined ? found : firstUnpackedAtTime(batch, records, from, timestampMs);
   } catch (error) {
-    // The first release appended such batches unopened, so it may hold anything.
+    // The first release did not validate compressed batches, so this batch may contain arbitrary bytes.
     if (error instanceof BellwetherError || error instanceof MalformedBytesError) return found;
     throw error;
   }
@@ -98,7 +101,10 @@ async function readFrom(
   { last, offset, bytesMax }: BatchRange,
 ): Promise<Uint8Array[]> {
   const end = asLogIndex(last + 1);
-  /** One without records that was passed: a reader that finds no other goes on behind it. */
+  /**
+   * The last empty batch that was skipped. It is returned if no other batch is found, so that the consumer can
+   * advance past it.
+   */
   let passed: Uint8Array[] = [];
   let from = start;
   while (from < end && from >= log.firstIndex) {

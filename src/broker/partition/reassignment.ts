@@ -1,7 +1,7 @@
 /**
- * Moves the members of the groups that this broker leads to where the cluster metadata wants them, one
- * change at a time, and tells the controller what has been committed. Driven by the groups' own passes:
- * nothing polls, and a group that is as it should be costs one comparison a pass.
+ * Executes reassignments for the Raft groups that this broker leads. It changes each group's membership one step at
+ * a time toward the target in the cluster metadata, and reports each committed membership to the controller. The
+ * ready loop drives it, so there is no polling, and a group that matches its target costs one comparison per pass.
  */
 
 import type { ClusterChange } from '../../cluster/cluster-types.js';
@@ -20,29 +20,29 @@ export interface ReassignmentContext {
   state(): MembershipView;
   groups(): Iterable<RaftGroup>;
   groupOf(id: GroupId): RaftGroup | undefined;
-  /** Has the controller apply a command. */
+  /** Submits a command to the controller. */
   submit(command: MembershipChanged): Promise<void>;
   log(message: string, facts: Readonly<Record<string, unknown>>): void;
 }
 
 export class Reassignment {
   readonly #context: ReassignmentContext;
-  /** Groups that were as they should be when last looked at, in that term of this broker's lead. */
+  /** Raft groups whose membership matched the target at the last check, with the term of that check. */
   readonly #settled = new Map<GroupId, Term>();
-  /** Groups of which a report is on its way to the controller, or about to be sent again. */
+  /** Raft groups whose membership report to the controller is in flight or waiting for a retry. */
   readonly #reporting = new Set<GroupId>();
 
   constructor(context: ReassignmentContext) {
     this.#context = context;
   }
 
-  /** Notes what the metadata wants differently; the groups concerned are looked at in their next pass. */
+  /** Marks the Raft groups that the metadata changes affect, so that they are checked in their next pass. */
   metadataChanged(changes: readonly ClusterChange[]): void {
     for (const change of changes) {
       if (change.kind === 'assignmentChanged') this.#lookAt(change.after.group);
-      // A broker that leaves votes in group 0 until it serves no partition any more.
+      // A broker that is being removed remains a voter of the metadata group until it hosts no more partitions.
       if (change.kind === 'assignmentChanged' || change.kind === 'topicDeleted') this.#lookAt(CLUSTER_GROUP);
-      // Which disks there are decides over the members of any group.
+      // A change to a broker's status or incarnation can affect the membership of any Raft group.
       if (change.kind === 'brokerChanged' || change.kind === 'brokerGone') this.lookAtAll();
     }
   }
@@ -56,17 +56,21 @@ export class Reassignment {
     this.#settled.delete(group);
   }
 
-  /** Takes the next step for a group that went through the loop. */
+  /** Performs the next reassignment step for a Raft group that the ready loop has processed. */
   groupAdvanced(group: RaftGroup): void {
     const { raft, id } = group;
     if (!raft.leadsWithCommit || this.#settled.get(id) === raft.term) return;
     const desired = desiredMembers(this.#context.state(), id, raft.voters);
     if (desired.length === 0) return;
-    // Brokers keep or drop replicas by what was reported: it must never be two steps behind.
+    // Report before changing again. Brokers retain or delete replicas based on the reported membership, so it must
+    // never lag by two changes.
     if (this.#report(group) && this.#change(group, desired)) this.#settled.set(id, raft.term);
   }
 
-  /** True when the members are those desired, and nothing is left to do. */
+  /**
+   * Starts the next membership change or leadership transfer. Returns true if the membership already matches the
+   * target.
+   */
   #change(group: RaftGroup, desired: readonly BrokerId[]): boolean {
     const { raft } = group;
     const { clock, self } = this.#context;
@@ -82,22 +86,27 @@ export class Reassignment {
     if (next.kind === 'handOver' && raft.transferTarget === undefined) {
       const nowMs = clock.monotonicMs();
       const begun = raft.transferLeadership(nowMs, undefined, LIMITS.maxBlockMsDefault, 'REASSIGNED');
-      // Refused while whoever is left is about to stop: a later event tries again, a pass at once would spin.
+      // The transfer is rejected if all remaining voters are shutting down. Waking the group then would busy-loop,
+      // so a later event retries.
       if (begun.ok) group.wake();
     }
     if (next.kind === 'propose') {
-      // Refused while the change before it is not committed, or no quorum is there: a later pass tries again.
+      // The proposal is rejected if the previous change is uncommitted or there is no quorum. A later pass retries.
       const proposed = raft.proposeMembership(next.membership);
       if (proposed.ok) {
-        this.#context.log('changing members', { group: group.id, ...next.membership });
+        this.#context.log('changing the membership of a Raft group', { group: group.id, ...next.membership });
         group.wake();
       }
     }
-    // What is in the log and not committed yet may be what a cancelled move wanted: it is looked at once it is in force.
+    // An uncommitted membership change may belong to a cancelled reassignment, so check again after it is
+    // committed.
     return next.kind === 'done' && raft.newestMembership.index === raft.membershipIndex;
   }
 
-  /** Tells the controller of a membership that it does not know. True when it knows the one in force. */
+  /**
+   * Reports the committed membership to the controller if the metadata is outdated. Returns true if the metadata is
+   * up to date.
+   */
   #report(group: RaftGroup): boolean {
     const { raft, id } = group;
     const known = this.#context.state().assignment(id)?.membership.index ?? Infinity;
@@ -115,7 +124,10 @@ export class Reassignment {
         this.#reported(id);
       },
       (error: unknown) => {
-        this.#context.log('could not report members yet', { group: id, error: String(error) });
+        this.#context.log('failed to report a membership change to the controller; retrying', {
+          group: id,
+          error: String(error),
+        });
         this.#context.clock.schedule(LIMITS.registerRetryMs, () => {
           this.#reported(id);
         });

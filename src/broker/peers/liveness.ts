@@ -1,11 +1,11 @@
 /**
- * Which brokers are alive, per pair of brokers and for all their groups at once.
+ * Failure detection. Each pair of brokers exchanges one series of heartbeats on behalf of all their Raft groups.
  *
- * A link is up while both streams to the peer are open and a heartbeat came back that was sent within the
- * timeout of that peer: measured from its sending, so that a link which carries only one way counts as cut on
- * both sides. The loss of a stream, which the transport has made sure of, is evidence at once; a hang shows by the
- * timeout (adaptive-timeout.ts). Before anyone is suspected for silence, the lag of this process's own event loop is
- * taken off.
+ * A link is up while both streams to the peer are open and the peer has acknowledged a heartbeat that was sent
+ * within its timeout. The timeout is measured from the send time, so a link that works in only one direction is
+ * down on both sides. A stream failure that the transport has confirmed takes the link down immediately. An
+ * unresponsive peer is detected by the timeout (adaptive-timeout.ts), after subtracting this process's own event
+ * loop lag.
  */
 
 import type { BrokerId } from '../../raft/types.js';
@@ -16,38 +16,49 @@ import type { Clock } from '../base/clock.js';
 import { LIMITS } from '../base/limits.js';
 import type { Workload } from '../base/workload.js';
 
-/** Pace of heartbeats between each two brokers. */
+/** Interval between heartbeats to each peer. */
 export const HEARTBEAT_INTERVAL_MS = 50;
-/** The same while this broker has nothing to write: an idle cluster notices a hang a little later. */
+/**
+ * Interval between heartbeats while this broker has nothing to write. An idle cluster detects an unresponsive
+ * broker slightly later.
+ */
 export const IDLE_HEARTBEAT_INTERVAL_MS = 100;
-/** Longest wait for heartbeats that are sent out of turn: more than it takes to notice a process that has ended. */
+/**
+ * Maximum time to wait for the acknowledgements of an on-demand heartbeat probe. It is longer than the time needed
+ * to detect that a process has exited.
+ */
 const ROLL_CALL_MS_MAX = 100;
 /**
- * While a broker works through thousands of groups, that are made or have lost their leader, its peers do so too.
- * Silence is no sign of death then, nor for a while afterwards, unless it lasts longer than this. A broken connection is
- * one at once, as ever.
+ * Heartbeat timeout during and shortly after heavy load, such as creating thousands of Raft groups or electing
+ * their leaders. Peers are then under the same load, so a shorter silence does not indicate a failure. A broken
+ * connection still takes the link down immediately.
  */
 const HEAVY_SILENCE_MS_MAX = 2_000;
 
 const SUSPICION_CAUSES = ['CONNECTION_LOST', 'HEARTBEAT_MISSED'] as const;
-/** Why a link went down. */
+/** Reason why a link went down. */
 export type SuspicionCause = (typeof SUSPICION_CAUSES)[number];
 
 export interface LivenessEvents {
-  /** Before each round of heartbeats. `lagMs` is how late it is, because this process was held up. */
+  /**
+   * Called on each heartbeat tick, before heartbeats are sent. `lagMs` is the event loop lag that delayed the tick.
+   */
   beat(lagMs: number): void;
   sendHeartbeat(peer: BrokerId, sequence: number): void;
-  /** True while this broker has nothing to write. */
+  /** Returns whether this broker has had nothing to write recently. */
   isIdle(): boolean;
   linkUp(peer: BrokerId): void;
   linkDown(peer: BrokerId, cause: SuspicionCause): void;
-  /** A stream of a link that is up broke and stands again: what was sent before may be lost. */
+  /**
+   * Called when a stream has reconnected without the link going down. Messages sent before the reconnection may
+   * have been lost.
+   */
   linkRenewed(peer: BrokerId): void;
 }
 
 type LivenessMetrics = Pick<BrokerMetrics, 'peerLosses' | 'peerRoundTrips'>;
 
-/** Numbers of the last heartbeat to a peer, and of the last that it has confirmed. */
+/** Sequence numbers of the last heartbeat sent to a peer and the last heartbeat that the peer acknowledged. */
 export interface Heartbeats {
   readonly sent: number;
   readonly confirmed: number;
@@ -56,35 +67,38 @@ export interface Heartbeats {
 interface Link {
   dataOpen: boolean;
   heartbeatOpen: boolean;
-  /** The heartbeat stream broke, and is opened again: nothing can be confirmed until then, or until this time at most. */
+  /**
+   * End of the grace period while the heartbeat stream is reconnecting, during which no acknowledgements can
+   * arrive.
+   */
   renewingUntilMs: number;
   up: boolean;
-  /** When it came up last. */
+  /** Time at which the link last came up. */
   upSinceMs: number;
-  /** When the newest heartbeat was sent that had been confirmed as it went down. */
+  /** Send time of the latest acknowledged heartbeat when the link last went down. */
   silentSinceMs: number;
   readonly timeout: AdaptiveTimeout;
   readonly roundTrips: Histogram;
   /**
-   * Of the last heartbeat. Never begins anew: a late confirmation of what was sent on an earlier stream must not
-   * count for what is sent on this one.
+   * Sequence number of the last heartbeat sent. It is never reset, so a late acknowledgement from an earlier stream
+   * cannot match a heartbeat on the current stream.
    */
   sequence: number;
-  /** Of the newest one that was confirmed. */
+  /** Sequence number of the latest acknowledged heartbeat. */
   confirmedSequence: number;
-  /** Sending times of the heartbeats that were not confirmed yet, by sequence. */
+  /** Send times of unacknowledged heartbeats, by sequence number. */
   readonly sentAtMs: Map<number, number>;
-  /** When the newest confirmed heartbeat was sent. */
+  /** Send time of the latest acknowledged heartbeat. */
   confirmedAtMs: number;
-  /** When the newest confirmation came in, whatever became of its stream; undefined before the first. */
+  /** Arrival time of the latest acknowledgement on any stream. Undefined before the first one. */
   lastSignMs: number | undefined;
-  /** How long that was ago at the last beat. */
+  /** Age of the latest acknowledged heartbeat at the last heartbeat tick. */
   ageMs: number;
 }
 
-/** Heartbeats that were sent out of turn. */
+/** An on-demand round of heartbeats, sent outside the regular interval. */
 interface RollCall {
-  /** The peers that have not answered, each with the heartbeat that it is to confirm. */
+  /** Peers that have not responded yet, with the sequence number that each must acknowledge. */
   readonly awaited: Map<BrokerId, number>;
   end(): void;
 }
@@ -98,7 +112,7 @@ export class Liveness {
   readonly #rollCalls = new Set<RollCall>();
   #nextRollCall: Promise<void> | undefined;
   #lastBeatMs = 0;
-  /** Until the next beat. */
+  /** Interval until the next heartbeat tick. */
   #intervalMs: number = HEARTBEAT_INTERVAL_MS;
   #cancel: (() => void) | undefined;
 
@@ -114,7 +128,7 @@ export class Liveness {
     this.#events = events;
   }
 
-  /** Begins to watch a peer; does nothing for one that is watched. */
+  /** Starts monitoring a peer. Does nothing if the peer is already monitored. */
   add(peer: BrokerId): void {
     if (this.#links.has(peer)) return;
     for (const cause of SUSPICION_CAUSES) this.#metrics.peerLosses.of({ peer, cause });
@@ -136,7 +150,7 @@ export class Liveness {
     });
   }
 
-  /** Watches a peer no more; what is still told of its streams counts for nothing. */
+  /** Stops monitoring a peer. Later events for its streams are ignored. */
   remove(peer: BrokerId): void {
     const link = this.#links.get(peer);
     this.#links.delete(peer);
@@ -157,20 +171,20 @@ export class Liveness {
     return this.#links.get(peer)?.up ?? false;
   }
 
-  /** When the peer last confirmed a heartbeat; undefined for never. */
+  /** Returns the time of the peer's last heartbeat acknowledgement, or undefined if there has been none. */
   lastConfirmedMs(peer: BrokerId): number | undefined {
     return this.#links.get(peer)?.lastSignMs;
   }
 
-  /** Undefined while the link to the peer is down. */
+  /** Returns the link's heartbeat sequence numbers, or undefined if the link is down. */
   heartbeats(peer: BrokerId): Heartbeats | undefined {
     const link = this.#links.get(peer);
     return link?.up === true ? { sent: link.sequence, confirmed: link.confirmedSequence } : undefined;
   }
 
   /**
-   * Resolves once each peer has confirmed a heartbeat that was sent after this call, or is down; after `rollCallMsMax` at the
-   * latest. Callers in one turn of the event loop share the heartbeats.
+   * Sends a heartbeat to each peer that is up. Resolves when each has acknowledged it or gone down, or after
+   * `PROBE_TIMEOUT_MS`. Calls in the same event loop iteration share one round of heartbeats.
    */
   rollCall(): Promise<void> {
     this.#nextRollCall ??= new Promise((resolve) => {
@@ -204,7 +218,7 @@ export class Liveness {
     }
   }
 
-  /** True while both streams to the peer are open, whether or not it confirms. */
+  /** Returns whether both streams to the peer are open, regardless of whether the peer acknowledges heartbeats. */
   reaches(peer: BrokerId): boolean {
     const link = this.#links.get(peer);
     return link !== undefined && link.dataOpen && link.heartbeatOpen;
@@ -219,15 +233,18 @@ export class Liveness {
     if (renewed && link.up) this.#events.linkRenewed(peer);
   }
 
-  /** The peer is not taken for silent while its stream is opened again: whoever waits for a handshake does not hang. */
+  /**
+   * Suspends the heartbeat timeout for a grace period while the stream reconnects, because waiting for a handshake
+   * does not mean that the peer is unresponsive.
+   */
   heartbeatStreamRenewing(peer: BrokerId): void {
     const link = this.#links.get(peer);
     if (link?.up === true) link.renewingUntilMs = this.#clock.monotonicMs() + LIMITS.streamGraceMs;
   }
 
   /**
-   * With a new stream nothing that was sent before will be confirmed. Where the stream broke and stood again without having
-   * been lost, the peer has just answered.
+   * Handles the opening or closing of the heartbeat stream. Heartbeats sent on an earlier stream will never be
+   * acknowledged. A reconnection while the link is still up counts as a response from the peer.
    */
   heartbeatStream(peer: BrokerId, open: boolean): void {
     const link = this.#links.get(peer);
@@ -253,13 +270,15 @@ export class Liveness {
     link.lastSignMs = this.#clock.monotonicMs();
     link.roundTrips.observe(link.lastSignMs - sentAtMs);
     this.#accountedFor(peer, sequence);
-    // Silence is judged by the beat alone, which knows of this process's own lag.
+    // An acknowledgement can only bring a link up. Timeouts are evaluated on the heartbeat tick, which accounts for
+    // local event loop lag.
     if (!link.up) this.#judge(peer, link, 'HEARTBEAT_MISSED');
   }
 
   /**
-   * Counted from the last beat, which has taken this process's own lag off. A peer that hung answers all at once
-   * what was sent to it meanwhile: what was sent before the link was up again is part of the same silence.
+   * Passes the silence that just ended to the adaptive timeout. The silence is measured from the last tick, which
+   * excludes local event loop lag. A peer that was stalled acknowledges its backlog in a burst, so heartbeats sent
+   * before the link came back up are ignored as part of the same silence.
    */
   #learn(link: Link): void {
     if (!link.up || link.confirmedAtMs < link.upSinceMs) return;
@@ -267,7 +286,10 @@ export class Liveness {
     link.timeout.cameBack(Math.min(silentMs, link.ageMs + this.#intervalMs));
   }
 
-  /** Plans the next beat first: whatever the beat comes to may stop it. */
+  /**
+   * Schedules the next heartbeat tick. Each tick reschedules before it runs, so that a `stop` call during the tick
+   * cancels the next one.
+   */
   #arm(): void {
     const intervalMs = this.#events.isIdle() ? IDLE_HEARTBEAT_INTERVAL_MS : HEARTBEAT_INTERVAL_MS;
     this.#intervalMs = intervalMs;
@@ -283,7 +305,8 @@ export class Liveness {
     this.#lastBeatMs = nowMs;
     this.#events.beat(lagMs);
     for (const [peer, link] of this.#links) {
-      // What could not be read while this process hung must not count against the peer.
+      // Do not count a stall of this process against the peer, because its acknowledgements could not be read
+      // during the stall.
       if (lagMs > intervalMs) {
         link.confirmedAtMs = Math.min(nowMs, link.confirmedAtMs + lagMs);
         link.silentSinceMs += lagMs;

@@ -1,4 +1,4 @@
-/** The exchanges with peers that are answered, on behalf of the outbox. */
+/** Sends the outbox's request-response RPCs (vote requests and TimeoutNow) to peers and handles the responses. */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Message, TimeoutNow, VoteRequest } from '../../raft/messages.js';
@@ -9,12 +9,12 @@ import type { InGroup, PeerTransport } from '../base/peer-port.js';
 
 export interface PeerCallsContext {
   readonly transport: PeerTransport;
-  /** Takes an answer in. */
+  /** Delivers a response to its Raft group. */
   step(group: GroupId, message: Message): void;
   groupOf(id: GroupId): RaftGroup | undefined;
-  /** Takes in that a request for a vote will not be answered. */
+  /** Notifies a Raft group that a vote request will get no response. */
   unanswered(group: GroupId, request: VoteRequest): void;
-  /** Takes in that a peer declined to lead, as its disk is short. */
+  /** Called when a peer declines a leadership transfer because its disk space is low. */
   declined(by: BrokerId): void;
   log(message: string, facts: Readonly<Record<string, unknown>>): void;
 }
@@ -54,7 +54,7 @@ export class PeerCalls {
       if (reason === 'SHUTTING_DOWN') {
         this.#campaignsRefused(to, orders, true);
       } else if (reason === 'DISK_FULL') {
-        // It took the other orders.
+        // The peer declined only the transfers that require disk space, and accepted the others.
         this.#context.declined(to);
         this.#campaignsRefused(to, orders.filter(needsRoom), false);
       } else {
@@ -64,7 +64,10 @@ export class PeerCalls {
     this.#background(ordered);
   }
 
-  /** The peer is about to stop, or has no room: whoever hands over to it must not wait. */
+  /**
+   * Aborts leadership transfers to a peer that is shutting down or low on disk space, so that the leaders do not
+   * wait for a timeout.
+   */
   #campaignsRefused(by: BrokerId, orders: readonly InGroup<TimeoutNow>[], isLeaving: boolean): void {
     for (const { group, message } of orders) {
       const host = this.#context.groupOf(group);
@@ -74,10 +77,13 @@ export class PeerCalls {
     }
   }
 
-  /** What a failing exchange with a peer would have told, the streams' end and the timers tell too. */
+  /**
+   * Runs an RPC in the background. A failure is only logged, because stream closures and timeouts detect the same
+   * problem.
+   */
   #background(exchange: Promise<unknown>): void {
     exchange.catch((error: unknown) => {
-      this.#context.log('an exchange with a peer failed', { error: String(error) });
+      this.#context.log('a request to a peer failed', { error: String(error) });
     });
   }
 }

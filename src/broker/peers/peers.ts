@@ -1,13 +1,14 @@
 /**
- * The other brokers at present: those that this broker keeps links to, and those that it admits.
+ * Manages the current set of peers: the brokers that this broker connects to and accepts connections from.
  *
- * Brokers come and go by the cluster metadata. Before that is known there are the brokers of the first
- * start, or, for one that joins an existing cluster, those that it was told to dial. A broker may be
- * behind: it then takes the word of a peer whose metadata is newer, until its own has got that far.
+ * The cluster metadata defines the set. Until the metadata is available, the set consists of the initial brokers
+ * or, for a broker that joins an existing cluster, the configured peer addresses. If this broker's metadata is
+ * stale, it trusts a peer with newer metadata until it has caught up to that peer's index.
  *
- * A broker that comes back elsewhere says so when it dials: it is reached there before the metadata has it, as
- * without that there may be no quorum to enter it. So nobody may speak for a broker that still answers where it
- * was: a copy of its data folder would vote a second time.
+ * A broker that restarts at a new address advertises it when it connects. That address is used before it is in the
+ * metadata, because the quorum needed to register it may depend on that broker. A second process is therefore
+ * rejected while the original broker still responds at its old address, because a copy of its data directory could
+ * vote twice.
  */
 
 import type { ClusterState } from '../../cluster/cluster-state.js';
@@ -20,34 +21,34 @@ import type { ClusterHost } from '../metadata/cluster-host.js';
 import type { Heartbeats, Liveness } from './liveness.js';
 import type { OutsideAddresses, PeerIdentity, PeerTransport, Refusal } from '../base/peer-port.js';
 
-/** Peers that are newer than the own metadata, at a time. */
+/** Maximum number of peers that are tracked only because their metadata is newer than this broker's. */
 const UNREGISTERED_MAX = 64;
 
 export interface PeersView {
   readonly self: BrokerId;
-  /** The voters that group 0 was made with; empty for a broker that joins. */
+  /** Initial voters of the metadata group. Empty for a broker that joins an existing cluster. */
   readonly bootstrap: readonly BrokerId[];
-  /** Those of them that have not been removed since, registered or not. */
+  /** Returns the initial brokers that have not been removed, whether or not they have registered. */
   readonly initialBrokers: () => readonly BrokerId[];
-  /** Peer addresses that this broker was told at its start. */
+  /** Peer addresses from this broker's startup configuration. */
   readonly addressBook: ReadonlyMap<BrokerId, string>;
   readonly state: () => ClusterState;
-  /** Index up to which `state` has taken in the log of group 0. */
+  /** Returns the last metadata log index that has been applied to `state`. */
   readonly metadataIndex: () => number;
-  /** The error for a question that only an up-to-date broker can answer; undefined when this one is. */
+  /** Returns the error to throw if this broker's metadata may be stale, or undefined if it is current. */
   readonly unsure: () => BellwetherError | undefined;
-  /** Runs it in a turn of its own. */
+  /** Runs a function in a later event loop iteration. */
   readonly defer: (run: () => void) => void;
-  /** Begins to dial a peer, or takes over where it is to be dialled. */
+  /** Starts connecting to a peer, or updates its addresses. */
   connect(peer: BrokerId, addresses: readonly string[]): void;
-  /** Ends all streams with a peer, in both directions. */
+  /** Closes all inbound and outbound streams of a peer. */
   disconnect(peer: BrokerId): void;
-  /** The heartbeats of the link to a peer; undefined while that is down. */
+  /** Returns the heartbeat sequence numbers of the link to a peer, or undefined if the link is down. */
   heartbeats(peer: BrokerId): Heartbeats | undefined;
 }
 
 interface Peer {
-  /** Incarnation that the metadata named last; empty for none. */
+  /** The peer's last registered incarnation, or an empty string if it has none. */
   readonly registered: string;
   readonly addresses: readonly string[];
 }
@@ -57,7 +58,7 @@ interface Problem {
   readonly text: string;
 }
 
-/** What a broker that was admitted last said of itself, and may have streams open. */
+/** The identity that an admitted peer last advertised. The peer may have open streams to this broker. */
 interface Met {
   readonly incarnation: string;
   readonly featureLevel: number;
@@ -66,21 +67,21 @@ interface Met {
   readonly outside: OutsideAddresses | undefined;
 }
 
-/** A process that speaks for a broker while another one answers where the broker was. */
+/** A process that claims a broker's ID while the link to that broker's previous address is still up. */
 interface Double {
   readonly address: string;
-  /** The last heartbeat that was sent to the other one before. */
+  /** Sequence number of the last heartbeat sent to the original process before the duplicate connected. */
   readonly heartbeat: number;
 }
 
 export class Peers {
   readonly #view: PeersView;
   readonly #peers = new Map<BrokerId, Peer>();
-  /** Peers that have learned more of the metadata than this broker: up to which index. */
+  /** Metadata index of each peer whose metadata is newer than this broker's. */
   readonly #unregistered = new Map<BrokerId, number>();
   readonly #met = new Map<BrokerId, Met>();
   readonly #doubles = new Map<BrokerId, Double>();
-  /** Brokers that the metadata has named at some time. */
+  /** Brokers that have appeared in the cluster metadata at any time. */
   readonly #seen = new Set<BrokerId>();
   #started = false;
   #planned = false;
@@ -89,22 +90,31 @@ export class Peers {
     this.#view = view;
   }
 
-  /** All other brokers, as far as they are known. */
+  /** IDs of all known peers. */
   get ids(): readonly BrokerId[] {
     return [...this.#peers.keys()];
   }
 
-  /** HOST:PORT at which Kafka's clients reach a peer; empty where that is not known, or it does not listen for them. */
+  /**
+   * Returns a peer's advertised address (HOST:PORT) for Kafka clients, or an empty string if it is unknown or the
+   * peer has no Kafka listener.
+   */
   kafkaAddress(peer: BrokerId): string {
     return this.#met.get(peer)?.kafkaAddress ?? '';
   }
 
-  /** Where clients outside of the brokers' network reach a peer; undefined where that is not known. */
+  /**
+   * Returns a peer's advertised addresses for clients outside the brokers' network, or undefined if they are
+   * unknown.
+   */
   outside(peer: BrokerId): OutsideAddresses | undefined {
     return this.#met.get(peer)?.outside;
   }
 
-  /** Peers that are heard and stand elsewhere in the metadata than they say: as they should stand there. */
+  /**
+   * Returns updated registrations for the connected peers whose advertised address differs from the cluster
+   * metadata.
+   */
   moved(): BrokerRegistration[] {
     return [...this.#view.state().brokers.values()].flatMap((known) => {
       const { incarnation, address = '' } = this.#met.get(known.id) ?? {};
@@ -114,13 +124,15 @@ export class Peers {
     });
   }
 
-  /** Begins to keep links. */
+  /** Starts connecting to peers. */
   start(): void {
     this.#started = true;
     this.#compare();
   }
 
-  /** The metadata may name other brokers now. Looks in a turn of its own, once for many changes. */
+  /**
+   * Schedules an update of the peer set after a metadata change. Multiple changes are coalesced into one update.
+   */
   changed(): void {
     if (!this.#started || this.#planned) return;
     this.#planned = true;
@@ -130,7 +142,12 @@ export class Peers {
     });
   }
 
-  /** @throws BellwetherError CLUSTER_MISMATCH; or NO_LEADER or CONNECTION_FAILED while this broker cannot tell. */
+  /**
+   * Validates and records the identity of a connecting peer.
+   *
+   * @throws BellwetherError CLUSTER_MISMATCH if the peer is rejected; NO_LEADER or CONNECTION_FAILED if this broker
+   * cannot decide yet.
+   */
   admit(peer: PeerIdentity): void {
     const { broker, clusterId, incarnation, peerAddress: address } = peer;
     const problem = this.#problemWith(peer) ?? this.#doubleOf(peer);
@@ -157,14 +174,14 @@ export class Peers {
     if (broker === self) return unknown;
     const own = state().clusterId;
     if (clusterId !== '' && own !== '' && clusterId !== own) {
-      const text = `broker ${broker} is of cluster ${clusterId}, ${self} of ${own}`;
+      const text = `broker ${broker} belongs to cluster ${clusterId}, but ${self} belongs to cluster ${own}`;
       return { refusal: 'OTHER_CLUSTER', text };
     }
     const { featureLevel } = state();
     if (peer.featureLevel < featureLevel) {
       const text =
-        `broker ${broker} (release ${peer.version}) knows feature level ${String(peer.featureLevel)}, ` +
-        `and the cluster is at level ${String(featureLevel)}`;
+        `broker ${broker} (release ${peer.version}) supports feature level ${String(peer.featureLevel)}, ` +
+        `but the cluster is at level ${String(featureLevel)}`;
       return { refusal: 'OLD_RELEASE', text };
     }
     if (this.#isNewer(peer)) return undefined;
@@ -180,13 +197,14 @@ export class Peers {
     }
     const other = registered.incarnation !== '' && registered.incarnation !== incarnation;
     return other
-      ? { refusal: 'OTHER_DISK', text: `broker ${broker} came back with another disk` }
+      ? { refusal: 'OTHER_DISK', text: `broker ${broker} was restarted with a different data directory` }
       : undefined;
   }
 
   /**
-   * A process that has just taken the place of another may be heard before the end of that one is noticed. But
-   * when the other one answers what it was asked later, there are two.
+   * Detects two processes that use the same broker ID. A replacement process may connect before the exit of the
+   * original is detected, so it first gets a retriable error. It is rejected as a duplicate only if the original
+   * acknowledges a later heartbeat.
    */
   #doubleOf({ broker, peerAddress: address }: PeerIdentity): Problem | undefined {
     const known = this.#met.get(broker);
@@ -196,7 +214,7 @@ export class Peers {
       this.#doubles.delete(broker);
       return undefined;
     }
-    const text = `broker ${broker} runs at ${known.address} already`;
+    const text = `broker ${broker} is already running at ${known.address}`;
     const double = this.#doubles.get(broker);
     if (double?.address === address && heartbeats.confirmed > double.heartbeat) {
       return { refusal: 'RUNS_ELSEWHERE', text };
@@ -205,7 +223,9 @@ export class Peers {
     throw new BellwetherError('CONNECTION_FAILED', text, { metadata: { broker } });
   }
 
-  /** It has learned of changes that this broker has not, perhaps that of who the brokers are. */
+  /**
+   * Returns whether the peer has newer metadata than this broker, which may include changes to the set of brokers.
+   */
   #isNewer(peer: PeerIdentity): boolean {
     return peer.metadataIndex > this.#view.metadataIndex();
   }
@@ -216,7 +236,10 @@ export class Peers {
     return this.#seen.has(broker) || (bootstrap.includes(broker) && !initialBrokers().includes(broker));
   }
 
-  /** Brokers that need not be registered. One that joins knows all that came before it once it finds itself. */
+  /**
+   * Returns the brokers that are accepted without being registered. A joining broker stops relying on its
+   * configured peers once it is registered itself, because its metadata then includes all earlier brokers.
+   */
   #assumed(): readonly BrokerId[] {
     const { bootstrap, initialBrokers, addressBook, self, state } = this.#view;
     if (bootstrap.length > 0) return initialBrokers();
@@ -234,9 +257,10 @@ export class Peers {
     const assumed = this.#assumed().filter((id) => !this.#wasRemoved(id));
     const wanted = new Set([...registered.keys(), ...assumed, ...this.#unregistered.keys()]);
     wanted.delete(self);
-    // One that joined as the feature level rose has to introduce itself again, and is refused.
+    // Disconnect peers that connected before the feature level rose above theirs. They are rejected when they
+    // reconnect.
     for (const [id, { featureLevel }] of this.#met) if (featureLevel < state().featureLevel) this.#drop(id);
-    // Also whoever was admitted, and has streams open towards this broker, without ever being dialled.
+    // Include admitted peers that have inbound streams but that this broker never connected to.
     for (const id of new Set([...this.#peers.keys(), ...this.#met.keys()])) {
       if (!wanted.has(id)) this.#drop(id);
     }
@@ -246,7 +270,7 @@ export class Peers {
   #keep(id: BrokerId, caughtUp: boolean): void {
     const registered = this.#view.state().brokers.get(id)?.incarnation ?? '';
     const before = this.#peers.get(id)?.registered;
-    // Of a peer that knows more than this broker the metadata says nothing yet.
+    // Skip the incarnation check for a peer with newer metadata, because the local registration may be outdated.
     if ((registered !== before || caughtUp) && !this.#unregistered.has(id)) {
       if (isAnother(this.#met.get(id)?.incarnation, before ?? '', registered)) this.#drop(id);
     }
@@ -263,7 +287,10 @@ export class Peers {
     this.#view.disconnect(id);
   }
 
-  /** Where a peer may be: as it says in the metadata, as this broker was told, as the peer said itself. */
+  /**
+   * Returns a peer's candidate addresses in order: the registered address, the configured address and the address
+   * that the peer advertised.
+   */
   #addresses(id: BrokerId): readonly string[] {
     const { state, addressBook } = this.#view;
     const candidates = [
@@ -275,7 +302,7 @@ export class Peers {
   }
 }
 
-/** True when the streams may be those of another disk than the registered one (I21). */
+/** Returns whether the open streams may belong to a different incarnation than the registered one (I21). */
 function isAnother(met: string | undefined, before: string, registered: string): boolean {
   if (registered === '') return before !== '';
   return met === undefined ? before !== '' && before !== registered : met !== registered;
@@ -295,7 +322,7 @@ export interface PeersParts {
   readonly unsure: PeersView['unsure'];
 }
 
-/** The peers of a broker, with their links. */
+/** Creates a broker's peer set and connects it to the transport and to failure detection. */
 export function peersOf({ options, clock, transport, liveness, cluster, ...broker }: PeersParts): Peers {
   return new Peers({
     self: options.id,

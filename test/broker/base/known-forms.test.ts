@@ -68,13 +68,13 @@ describe('a form of a later release', () => {
   const { RECORD_BATCH, COMMIT_OFFSETS, CLUSTER_COMMAND, MEMBERSHIP, DELETE_RECORDS } = ENTRY_KIND;
 
   it.each<[string, number, Uint8Array, string, string]>([
-    ['kind of entry', 6, new Uint8Array(0), 'an entry', 'kind 6'],
+    ['kind of entry', 6, new Uint8Array(0), 'a log entry', 'kind 6'],
     ['magic', RECORD_BATCH, with1(batch, 16, 3), 'a record batch', 'magic 3'],
     ['control batch', RECORD_BATCH, with1(batch, 22, 0x20), 'a record batch', 'attributes 32'],
-    ['committed offset', COMMIT_OFFSETS, with1(commit, 0, 5), 'a committed offset', 'version 5'],
-    ['deletion', DELETE_RECORDS, Uint8Array.of(2, 4), 'a deletion of records', 'version 2'],
-    ['empty deletion', DELETE_RECORDS, new Uint8Array(0), 'a deletion of records', 'no version'],
-    ['membership', MEMBERSHIP, text('2;n1;;n2'), 'a membership', 'version 2'],
+    ['committed offset', COMMIT_OFFSETS, with1(commit, 0, 5), 'an offset commit', 'version 5'],
+    ['deletion', DELETE_RECORDS, Uint8Array.of(2, 4), 'a delete-records command', 'version 2'],
+    ['empty deletion', DELETE_RECORDS, new Uint8Array(0), 'a delete-records command', 'no version'],
+    ['membership', MEMBERSHIP, text('2;n1;;n2'), 'a membership entry', 'version 2'],
     ['version of a command', CLUSTER_COMMAND, json({ version: 2 }), 'a cluster command', 'version 2'],
     ['command that is no JSON', CLUSTER_COMMAND, text('\u0001'), 'a cluster command', 'no version'],
     ['kind of command', CLUSTER_COMMAND, command({ kind: 'a"b' }), 'a cluster command', 'kind "a\\"b"'],
@@ -90,7 +90,7 @@ describe('a form of a later release', () => {
       CLUSTER_COMMAND,
       command({ kind: 'alterTopicConfig', topic: 't', set: { max_compaction_lag_ms: 1 }, reset: [] }),
       'a cluster command alterTopicConfig',
-      '"set" of another form',
+      'an unsupported value for "set"',
     ],
   ])('is told: %s', (_name, kind, payload, what, found) => {
     expect(unknownForm(kind, payload)).toMatchObject({ what, found });

@@ -76,7 +76,10 @@ describe('the disk space of a broker', () => {
     rig.freeBytes = 2 ** 40;
     expect(await rig.look()).toBe(true);
     expect(rig.tight).toEqual([RESERVE, RESERVE - 1, RESERVE * 1.2, RESERVE * 1.25, undefined]);
-    expect(rig.told).toEqual(['the disk is full: records are refused', 'the disk has room again']);
+    expect(rig.told).toEqual([
+      'the disk is full: rejecting produce requests',
+      'disk space is available again',
+    ]);
   });
 
   it('keeps as much more free as its ballast lacks, and lets that grow while there is room only', async () => {

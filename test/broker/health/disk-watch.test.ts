@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { DiskSpace } from '../../../src/broker/health/disk-space.js';
+import { type DiskRoom, DiskSpace } from '../../../src/broker/health/disk-space.js';
 import {
   CLIENT_WRITE_BYTES_MAX,
   DISK_STALL_MS,
@@ -12,7 +12,7 @@ import { MiniCluster } from '../mini-cluster.js';
 import { ManualClock } from '../manual-clock.js';
 import { HEARTBEAT_INTERVAL_MS } from '../../../src/broker/peers/liveness.js';
 
-const PLENTY = {
+const PLENTY: DiskRoom = {
   freeBytes: () => Promise.resolve(Infinity),
   isFull: () => false,
   missingBytes: () => 0,

@@ -98,7 +98,7 @@ describe('a broker', () => {
     rig.state.clusterMembershipCommitted(asLogIndex(1), { voters: VOTERS, learners: [] });
     rig.state.apply({ kind: 'replaceBroker', id: 'n1' });
     expect(rig.readiness.causes).toEqual([
-      { reason: 'NOT_REGISTERED', message: 'its disk was declared lost' },
+      { reason: 'NOT_REGISTERED', message: "the broker's disk was declared lost" },
     ]);
   });
 

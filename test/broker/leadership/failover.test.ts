@@ -101,9 +101,9 @@ describe('Failover', () => {
     });
 
     it.each([
-      ['holds no replica', 'n9'],
+      ['is not a replica of the partition', 'n9'],
       ['is the failed leader', 'n2'],
-      ['is not heard from', 'n3'],
+      ['is unreachable', 'n3'],
     ])('refuses a target that %s', async (problem, target) => {
       rig.announce('n2', 5);
       rig.dead.add('n3');

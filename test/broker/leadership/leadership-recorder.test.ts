@@ -110,7 +110,9 @@ describe('LeadershipRecorder', () => {
     for (let group = 2; group <= LEADERSHIP_REPORTS_MAX + 4; group++) rig.recorder.changed(report(group));
     await rig.ended();
     expect(rig.groups[1]).toEqual(Array.from({ length: LEADERSHIP_BATCH_MAX }, (_, i) => 5 + i));
-    expect(rig.told).toEqual(['the history of leadership lacks changes {"dropped":3}']);
+    expect(rig.told).toEqual([
+      'dropped leadership reports because the queue was full; the leadership history is incomplete {"dropped":3}',
+    ]);
   });
 
   it('stops with the broker', async () => {

@@ -106,9 +106,9 @@ describe('a watch', () => {
     const sink = { isFull: false, changed: () => undefined, ended: () => undefined };
     const begin = (afterSequence: number) => watches.watch({ topics: [], afterSequence }, sink);
     const { trimmedSequence } = cluster.at('n3').broker.cluster.state.leadership;
-    const ready = `all behind ${String(trimmedSequence)} are kept: watch --after ${String(trimmedSequence)} `;
+    const ready = `restart the watch after sequence number ${String(trimmedSequence)}: watch --after ${String(trimmedSequence)} `;
     expect(() => begin(1)).toThrow(ready);
-    expect(slow.errors[0]?.message).toContain('are kept: watch --after ');
+    expect(slow.errors[0]?.message).toMatch(/restart the watch after sequence number \d+: watch --after /);
     // What the message names is taken.
     expect(begin(trimmedSequence).position).toBe(trimmedSequence);
   });

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { LIMITS } from '../../../src/broker/base/limits.js';
-import { PacedGroups, SETTLE_MS_MAX } from '../../../src/broker/multiraft/paced-groups.js';
+import { type Pace, PacedGroups, SETTLE_MS_MAX } from '../../../src/broker/multiraft/paced-groups.js';
 import { Workload } from '../../../src/broker/base/workload.js';
 import { asGroupId, type GroupId } from '../../../src/raft/types.js';
 import { ManualClock } from '../manual-clock.js';
@@ -58,7 +58,7 @@ describe('PacedGroups', () => {
       seen.push(group);
       clock.advance(1);
     };
-    const pace = { atOnceMax: 10, unsettledMax: 10, lookMs: 5, takeMs: 3 };
+    const pace: Pace = { atOnceMax: 10, unsettledMax: 10, lookMs: 5, takeMs: 3 };
     const paced = new PacedGroups({
       clock,
       workload: new Workload(clock),

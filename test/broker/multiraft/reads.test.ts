@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import type { ListedOffset, OffsetPosition } from '../../../src/service/records/records.js';
-import { confirmed } from '../../../src/broker/multiraft/reads.js';
+import { confirmed, type Read } from '../../../src/broker/multiraft/reads.js';
 import { noLeader } from '../../../src/broker/base/errors.js';
 import { asLogIndex } from '../../../src/raft/types.js';
 import { MiniCluster } from '../mini-cluster.js';
@@ -13,7 +13,7 @@ const SUBJECT = { topic: 'orders', partition: 0 };
 
 class Rig extends Replica {
   read(): Promise<void> {
-    const read = { group: this.host, subject: SUBJECT, elsewhere: () => noLeader(SUBJECT) };
+    const read: Read = { group: this.host, subject: SUBJECT, elsewhere: () => noLeader(SUBJECT) };
     const done = confirmed(this.clock, read, TIMEOUT_MS);
     this.pump();
     done.catch(() => undefined);

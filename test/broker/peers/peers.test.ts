@@ -96,7 +96,7 @@ describe('the peers of a broker', () => {
     rig.state.apply({ kind: 'raiseFeatureLevel', level: 2 });
     expect(rig.look().dropped).toEqual(['n2']);
     expect(rig.admission('n2', 'b', 99, { featureLevel: 1 })).toBe(
-      'broker n2 (release 0.1.0) knows feature level 1, and the cluster is at level 2',
+      'broker n2 (release 0.1.0) supports feature level 1, but the cluster is at level 2',
     );
     expect([...rig.look().peers.ids].sort()).toEqual(['n2', 'n3']);
   });
@@ -147,7 +147,7 @@ describe('the peers of a broker', () => {
     expect(rig.admission('n2', 'new')).toBe('admitted');
     rig.register('n1/a', 'n2/new', 'n3/c');
     expect(rig.dropped).toEqual(['n2']);
-    expect(rig.admission('n2', 'b')).toBe('broker n2 came back with another disk');
+    expect(rig.admission('n2', 'b')).toBe('broker n2 was restarted with a different data directory');
   });
 
   it('that were met with another disk than the one that registered are reached anew (I21)', () => {
@@ -199,7 +199,7 @@ describe('a peer that has moved', () => {
   it('is not followed with another disk than the registered one', () => {
     const rig = new Rig().register('n1/a', 'n2/b', 'n3/c');
     expect(rig.admission('n2', 'other', 0, { peerAddress: 'new:1' })).toBe(
-      'broker n2 came back with another disk',
+      'broker n2 was restarted with a different data directory',
     );
     expect(rig.look().links.get('n2')).toEqual(['mn2:1', 'f2:1']);
   });
@@ -215,7 +215,7 @@ describe('a peer that has moved', () => {
 });
 
 describe('a second process that speaks for a peer', () => {
-  const RUNS = 'broker n2 runs at own-n2:1 already';
+  const RUNS = 'broker n2 is already running at own-n2:1';
 
   /** n2 is heard at its place, and has answered four heartbeats of five. */
   function rig(): Rig {
@@ -297,7 +297,7 @@ describe('a broker that is behind', () => {
     rig.metadataIndex = 20;
     rig.look();
     expect(rig.dropped).toEqual(['n2']);
-    expect(rig.admission('n2', 'old', 20)).toBe('broker n2 came back with another disk');
+    expect(rig.admission('n2', 'old', 20)).toBe('broker n2 was restarted with a different data directory');
   });
 
   it('lets a peer go that it admitted before it had read its own log (I21)', () => {
@@ -307,7 +307,7 @@ describe('a broker that is behind', () => {
     rig.metadataIndex = 10;
     rig.register('n1/a', 'n2/b', 'n3/c', 'n4/new');
     rig.look();
-    expect(rig.admission('n4', 'old', 5)).toBe('broker n4 came back with another disk');
+    expect(rig.admission('n4', 'old', 5)).toBe('broker n4 was restarted with a different data directory');
     expect(rig.dropped).toEqual(['n4']);
   });
 
