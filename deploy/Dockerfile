@@ -1,11 +1,12 @@
-# docker build -t bellwether -f deploy/Dockerfile .
+# Build from the repository root: docker build -t bellwether -f deploy/Dockerfile .
 FROM node:22-bookworm-slim AS build
 WORKDIR /build
 COPY . .
 RUN npm ci --ignore-scripts && npm run build && npm prune --omit=dev --ignore-scripts
 
 FROM node:22-bookworm-slim
-# As process 1 Node would not hear a SIGTERM that comes early. curl asks /readyz.
+# tini runs as PID 1, because Node as PID 1 would ignore a SIGTERM that arrives before its signal handler is installed.
+# curl is used by the container health check, which requests /readyz.
 RUN apt-get update \
   && apt-get install -y --no-install-recommends curl tini \
   && rm -rf /var/lib/apt/lists/* \

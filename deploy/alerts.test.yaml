@@ -1,4 +1,4 @@
-# Each alert with what raises it: `promtool test rules alerts.test.yaml`, in this folder.
+# Unit tests for the alerting rules. Run `promtool test rules alerts.test.yaml` in this directory.
 rule_files: [alerts.yaml]
 evaluation_interval: 30s
 tests:
@@ -15,7 +15,7 @@ tests:
         alertname: BellwetherPartitionsLeaderless
         exp_alerts:
           - exp_labels: { severity: page, job: bellwether }
-            exp_annotations: { summary: 'partitions without a leader: 3' }
+            exp_annotations: { summary: 'Offline partitions (no leader): 3' }
   - name: PartitionsUnderMinInsync
     interval: 15s
     input_series:
@@ -27,7 +27,8 @@ tests:
         alertname: BellwetherPartitionsUnderMinInsync
         exp_alerts:
           - exp_labels: { severity: page, job: bellwether }
-            exp_annotations: { summary: 'partitions that refuse writes with acks all: 2' }
+            exp_annotations:
+              { summary: 'Partitions below min_insync_replicas, which reject writes with acks=all: 2' }
   - name: Controller
     interval: 15s
     input_series:
@@ -41,7 +42,7 @@ tests:
         alertname: BellwetherController
         exp_alerts:
           - exp_labels: { severity: page, job: bellwether }
-            exp_annotations: { summary: 'brokers that lead the cluster metadata: 0, not 1' }
+            exp_annotations: { summary: 'The cluster has 0 active controllers instead of 1' }
   - name: RefusingWrites
     interval: 15s
     input_series:
@@ -53,7 +54,7 @@ tests:
         alertname: BellwetherRefusingWrites
         exp_alerts:
           - exp_labels: { severity: page, job: bellwether, instance: 'n1' }
-            exp_annotations: { summary: 'n1 refuses records: its disk has no room' }
+            exp_annotations: { summary: 'n1 is rejecting produce requests because its disk is full' }
   - name: BallastUsed
     interval: 15s
     input_series:
@@ -67,7 +68,10 @@ tests:
         alertname: BellwetherBallastUsed
         exp_alerts:
           - exp_labels: { severity: page, job: bellwether, instance: 'n1' }
-            exp_annotations: { summary: 'n1 lives on the last room of its disk' }
+            exp_annotations:
+              {
+                summary: 'The disk of n1 is full and the broker is using the space reserved by its ballast file',
+              }
   - name: BrokerSilent
     interval: 15s
     input_series:
@@ -81,7 +85,7 @@ tests:
         alertname: BellwetherBrokerSilent
         exp_alerts:
           - exp_labels: { severity: warning, job: bellwether }
-            exp_annotations: { summary: 'brokers that the others do not hear: 1' }
+            exp_annotations: { summary: 'Unreachable brokers: 1' }
   - name: BrokerUnready
     interval: 15s
     input_series:
@@ -99,7 +103,7 @@ tests:
         alertname: BellwetherBrokerUnready
         exp_alerts:
           - exp_labels: { severity: warning, job: bellwether, instance: 'n1' }
-            exp_annotations: { summary: 'n1 cannot take part in commits' }
+            exp_annotations: { summary: 'n1 is failing its readiness check' }
   - name: PartitionsUnderReplicated
     interval: 15s
     input_series:
@@ -111,7 +115,7 @@ tests:
         alertname: BellwetherPartitionsUnderReplicated
         exp_alerts:
           - exp_labels: { severity: warning, job: bellwether }
-            exp_annotations: { summary: 'partitions that lack a replica in sync: 7' }
+            exp_annotations: { summary: 'Under-replicated partitions: 7' }
   - name: PartitionsNotPreferred
     interval: 15s
     input_series:
@@ -123,7 +127,7 @@ tests:
         alertname: BellwetherPartitionsNotPreferred
         exp_alerts:
           - exp_labels: { severity: info, job: bellwether }
-            exp_annotations: { summary: 'partitions that are not led by their preferred broker: 7' }
+            exp_annotations: { summary: 'Partitions not led by their preferred leader: 7' }
   - name: ReassignmentStuck
     interval: 15s
     input_series:
@@ -135,7 +139,8 @@ tests:
         alertname: BellwetherReassignmentStuck
         exp_alerts:
           - exp_labels: { severity: warning, job: bellwether }
-            exp_annotations: { summary: 'partitions that have been moving for an hour: 4' }
+            exp_annotations:
+              { summary: 'Partition reassignments have been in progress for an hour (currently 4)' }
   - name: LeadershipUnstable
     interval: 15s
     input_series:
@@ -152,9 +157,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: bellwether }
             exp_annotations:
-              {
-                summary: 'partitions changed their leader more than twice in 15 minutes, and nobody asked for it',
-              }
+              { summary: 'Partitions averaged more than two unplanned leader changes in the last 15 minutes' }
   - name: LinkDown
     interval: 15s
     input_series:
@@ -168,7 +171,7 @@ tests:
         alertname: BellwetherLinkDown
         exp_alerts:
           - exp_labels: { severity: warning, job: bellwether, instance: 'n1', peer: 'n2' }
-            exp_annotations: { summary: 'n1 and broker n2 do not hear each other' }
+            exp_annotations: { summary: 'The link between n1 and broker n2 is down' }
   - name: LinkUnstable
     interval: 15s
     input_series:
@@ -181,7 +184,10 @@ tests:
         exp_alerts:
           - exp_labels:
               { severity: warning, job: bellwether, instance: 'n1', peer: 'n2', cause: 'HEARTBEAT_MISSED' }
-            exp_annotations: { summary: 'n1 lost broker n2 again and again: HEARTBEAT_MISSED' }
+            exp_annotations:
+              {
+                summary: 'The link between n1 and broker n2 went down more than 3 times in 15 minutes: HEARTBEAT_MISSED',
+              }
   - name: LinkSlow
     interval: 15s
     input_series:
@@ -197,7 +203,7 @@ tests:
         alertname: BellwetherLinkSlow
         exp_alerts:
           - exp_labels: { severity: warning, job: bellwether, instance: 'n1', peer: 'n2' }
-            exp_annotations: { summary: 'from n1 to broker n2 and back takes 507.2ms' }
+            exp_annotations: { summary: 'The p99 round-trip time from n1 to broker n2 is 507.2ms' }
   - name: WritesSlow
     interval: 15s
     input_series:
@@ -219,7 +225,7 @@ tests:
         alertname: BellwetherWritesSlow
         exp_alerts:
           - exp_labels: { severity: warning, job: bellwether, instance: 'n1' }
-            exp_annotations: { summary: 'one write in a hundred takes 507.2ms at n1' }
+            exp_annotations: { summary: 'The p99 latency of produce requests with acks=all on n1 is 507.2ms' }
   - name: CallsFail
     interval: 15s
     input_series:
@@ -233,7 +239,7 @@ tests:
         alertname: BellwetherCallsFail
         exp_alerts:
           - exp_labels: { severity: warning, job: bellwether }
-            exp_annotations: { summary: '2% of all calls fail' }
+            exp_annotations: { summary: '2% of client requests are failing with UNAVAILABLE or INTERNAL' }
   - name: Defect
     interval: 15s
     input_series:
@@ -245,7 +251,7 @@ tests:
         alertname: BellwetherDefect
         exp_alerts:
           - exp_labels: { severity: warning, job: bellwether, instance: 'n1' }
-            exp_annotations: { summary: 'n1 met a defect' }
+            exp_annotations: { summary: 'n1 logged an internal error' }
   - name: DiskSlow
     interval: 15s
     input_series:
@@ -261,7 +267,7 @@ tests:
         alertname: BellwetherDiskSlow
         exp_alerts:
           - exp_labels: { severity: warning, job: bellwether, instance: 'n1' }
-            exp_annotations: { summary: 'the disk of n1 takes 507.2ms for a write' }
+            exp_annotations: { summary: 'The p99 journal write latency on n1 is 507.2ms' }
   - name: DiskFillsUp
     interval: 15s
     input_series:
@@ -275,7 +281,7 @@ tests:
         alertname: BellwetherDiskFillsUp
         exp_alerts:
           - exp_labels: { severity: warning, job: bellwether, instance: 'n1' }
-            exp_annotations: { summary: 'n1 will refuse records within four hours' }
+            exp_annotations: { summary: 'The disk of n1 is predicted to be full within four hours' }
   - name: EventLoopDelayed
     interval: 15s
     input_series:
@@ -287,7 +293,7 @@ tests:
         alertname: BellwetherEventLoopDelayed
         exp_alerts:
           - exp_labels: { severity: warning, job: bellwether, instance: 'n1', percentile: '99' }
-            exp_annotations: { summary: 'n1 is held up for 80ms' }
+            exp_annotations: { summary: 'The p99 event loop delay on n1 is 80ms' }
   - name: FilesNearLimit
     interval: 15s
     input_series:
@@ -307,7 +313,7 @@ tests:
         alertname: BellwetherFilesNearLimit
         exp_alerts:
           - exp_labels: { severity: warning, job: bellwether, instance: 'n1' }
-            exp_annotations: { summary: 'n1 has 90% of the files and connections that it may have' }
+            exp_annotations: { summary: 'n1 is using 90% of its file descriptor limit' }
   - name: StreamsNearLimit
     interval: 15s
     input_series:
@@ -319,7 +325,7 @@ tests:
         alertname: BellwetherStreamsNearLimit
         exp_alerts:
           - exp_labels: { severity: warning, job: bellwether, instance: 'n1', kind: consume }
-            exp_annotations: { summary: 'n1 serves 950 consume streams, of 1000 that it takes' }
+            exp_annotations: { summary: 'n1 has 950 open consume streams, and the limit is 1000' }
   - name: ConsumerBehind
     interval: 15s
     input_series:
@@ -331,7 +337,7 @@ tests:
         alertname: BellwetherConsumerBehind
         exp_alerts:
           - exp_labels: { severity: info, job: bellwether, group: billing, topic: orders }
-            exp_annotations: { summary: 'billing is 11m 40s behind in orders' }
+            exp_annotations: { summary: 'Consumer group billing lags by 11m 40s on topic orders' }
   - name: TwoReleases
     interval: 15s
     input_series:
@@ -345,4 +351,4 @@ tests:
         alertname: BellwetherTwoReleases
         exp_alerts:
           - exp_labels: { severity: info, job: bellwether }
-            exp_annotations: { summary: 'releases that the cluster has run for an hour: 2' }
+            exp_annotations: { summary: 'Brokers have been running 2 different versions for an hour' }

@@ -1,4 +1,5 @@
-# Three brokers with TLS on one machine. Each has its certificate in a volume of its own; the CA is where no broker sees it.
+# A three-broker cluster with TLS on one machine. Each broker mounts only its own certificate volume, so no broker can
+# read the CA's private key.
 name: bellwether
 
 x-image: &image
@@ -26,7 +27,7 @@ x-broker: &broker
     BELLWETHER_ADMINS: admin
 
 services:
-  # Makes the CA once, and renews the certificates of the brokers each time.
+  # Creates the CA on the first run, and renews the broker certificates on every run.
   certs:
     <<: *image
     user: root
@@ -60,7 +61,7 @@ services:
     ports: ['127.0.0.1:7903:7903']
     volumes: ['n3-data:/data', 'n3-certs:/certs:ro']
 
-  # docker compose run --rm admin health
+  # Runs CLI commands as the user "admin", for example: docker compose run --rm admin health
   admin:
     <<: *image
     profiles: [admin]

@@ -56,12 +56,12 @@ spec:
             - { name: clients, containerPort: 7001 }
             - { name: peers, containerPort: 7101 }
             - { name: http, containerPort: 9701 }
-          # Reading a large data folder may take half an hour.
+          # Allows up to 30 minutes for startup, because loading a large data directory can be slow.
           startupProbe:
             httpGet: { path: /livez, port: http, scheme: HTTPS }
             periodSeconds: 10
             failureThreshold: 180
-          # Only whether the process answers: a restart mends nothing else.
+          # Checks only that the process responds, because a restart does not fix readiness failures.
           livenessProbe:
             httpGet: { path: /livez, port: http, scheme: HTTPS }
             periodSeconds: 10
@@ -95,7 +95,8 @@ spec:
               - { key: ca.crt, path: bellwether-2/ca.crt }
               - { key: 2.crt, path: bellwether-2/broker.crt }
               - { key: 2.key, path: bellwether-2/broker.key }
-  # Never put back a snapshot of one broker's volume: it would have forgotten how it voted.
+  # Never restore a single broker's volume from a snapshot. The broker would lose its recent Raft votes and log entries,
+  # which can cause the loss of committed records.
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

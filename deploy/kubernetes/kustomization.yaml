@@ -10,10 +10,11 @@ images:
   - name: bellwether
     newName: registry.example.com/bellwether
     newTag: 0.2.0
-# Brokers see new certificates by themselves: no other name, and no restart.
+# Brokers reload certificates automatically. A fixed Secret name prevents a renewal from restarting the pods.
 generatorOptions:
   disableNameSuffixHash: true
-# Made by `bellwether certs`; docs/OPERATIONS.md has the commands. ca.key stays outside.
+# Create these files with `bellwether certs`, as described in docs/OPERATIONS.md#kubernetes.
+# Do not add the CA's private key (ca.key) to the Secret.
 secretGenerator:
   - name: bellwether-certs
     files:

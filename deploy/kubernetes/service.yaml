@@ -4,7 +4,7 @@ metadata:
   name: bellwether
 spec:
   clusterIP: None
-  # Brokers must find each other before any of them is ready.
+  # Brokers must resolve each other's DNS names to form a quorum before they can become ready.
   publishNotReadyAddresses: true
   selector: { app: bellwether }
   ports:
