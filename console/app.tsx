@@ -1,4 +1,4 @@
-/** The frame around every view: where one can go, who looks, and whether the broker still answers. */
+/** Application shell: the navigation bar, the current user and the connection status. */
 import { useEffect, useLayoutEffect } from 'preact/hooks';
 import { loadSession, logOut, type Session } from './api/call.js';
 import { BrokersPage } from './brokers/brokers-page.js';
@@ -16,7 +16,9 @@ import { TopicsPage } from './topics/topics-page.js';
 import { UsersPage } from './users/users-page.js';
 import { visible } from './base/visible-text.js';
 
-/** Who looks changes seldom; a broker that comes back may run another release. */
+/**
+ * Interval between session reloads. The user rarely changes, but a restarted broker may run a different version.
+ */
 const SESSION_EVERY_MS = 30_000;
 
 const PAGES = {
@@ -27,7 +29,7 @@ const PAGES = {
   users: 'Users',
 } as const;
 
-/** `first` is who looks, where that is known already. */
+/** Renders the console. `initialSession` is the session, if it was loaded before the first render. */
 export function App({ first }: { readonly first: Session | undefined }) {
   const { data: session, refresh } = usePolled(loadSession, 'session', SESSION_EVERY_MS, first);
   const place = usePlace();
@@ -36,13 +38,13 @@ export function App({ first }: { readonly first: Session | undefined }) {
     document.title = visible([...place.path.toReversed(), 'Bellwether'].join(' · '));
   }, [place]);
   const needsToken = session?.needsToken === true && session.user === null;
-  // At once, not only when it is known who looks: most may.
+  // Subscribe to cluster events without waiting for the session to load, because most users are authorized.
   useLayoutEffect(needsToken ? leaveCluster : followCluster, [needsToken]);
   if (needsToken) return <LoginPage onLoggedIn={refresh} />;
   return (
     <>
       <a class="skip" href="#main">
-        To the content
+        Skip to content
       </a>
       <header class="frame">
         <a class="brand" href={addressOf([])}>
@@ -86,24 +88,24 @@ function View({ place: { path } }: { readonly place: Place }) {
   if (page === 'users') return <UsersPage />;
   return (
     <>
-      <h1>There is no such page</h1>
+      <h1>Page not found</h1>
       <p>
-        <a href={addressOf([])}>See the cluster</a>
+        <a href={addressOf([])}>Go to the cluster overview</a>
       </p>
     </>
   );
 }
 
-/** Says when the broker that serves the page is gone: what is shown is from before. */
-function Connection({ broker = 'the broker' }: { readonly broker: string | undefined }) {
+/** Shows a warning that the displayed data is stale while the broker that serves the page is unreachable. */
+function Connection({ broker = 'The broker' }: { readonly broker: string | undefined }) {
   const { state, error } = useLive();
   if (state === 'refused' && error !== undefined) return <Refusal error={error} />;
   return (
     <div class="connection" role="status">
       {state === 'lost' && (
         <p>
-          <strong>{broker}, which serves this page, does not answer.</strong> You see what was before. The
-          page goes on when it is back; the other brokers have a console too.
+          <strong>{broker}, which serves this page, is unreachable.</strong> The data shown may be out of
+          date. The page reconnects automatically, or you can open the console of another broker.
         </p>
       )}
     </div>
@@ -115,7 +117,7 @@ function WhoLooks({ session, onLeft }: { readonly session: Session; readonly onL
   return (
     <p class="who soft">
       {broker} {version}
-      {!mayManage && <span title="Brokers with --console manage let you change things here">reads only</span>}
+      {!mayManage && <span title="Start the broker with --console manage to enable changes">read-only</span>}
       {user !== null && <bdi>{user}</bdi>}
       {user !== null && (
         <button type="button" class="plain" onClick={() => void logOut().then(onLeft)}>

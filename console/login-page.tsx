@@ -1,4 +1,4 @@
-/** Takes a token once; the browser keeps a cookie for it that no script can read. */
+/** The login page. It submits a token, which the browser then stores in an HttpOnly cookie. */
 import { useState } from 'preact/hooks';
 import { logIn } from './api/call.js';
 import { Command } from './parts/command.js';
@@ -22,7 +22,7 @@ export function LoginPage({ onLoggedIn }: { readonly onLoggedIn: () => void }) {
           void enter.run();
         }}
       >
-        <Field label="Your token">
+        <Field label="Token">
           <input
             required
             autofocus
@@ -33,11 +33,11 @@ export function LoginPage({ onLoggedIn }: { readonly onLoggedIn: () => void }) {
           />
         </Field>
         <button class="main" disabled={enter.busy}>
-          Enter
+          Log in
         </button>
       </form>
       {enter.error && <Refusal error={enter.error} />}
-      <p class="soft">An administrator makes one:</p>
+      <p class="soft">An administrator can create a token with this command:</p>
       <Command line={commandLine('token', 'create', 'USER')} />
     </main>
   );

@@ -1,4 +1,4 @@
-/** The console: what the SDK knows of a cluster, for people who look. */
+/** Entry point of the web console. */
 import { render } from 'preact';
 import { loadSession } from './api/call.js';
 import { App } from './app.js';
@@ -6,7 +6,10 @@ import { firstSeen, followCluster } from './base/live.js';
 import { followLinks } from './base/router.js';
 import { drawVisibleText } from './base/visible-text.js';
 
-/** The first picture waits for its data for this long: to draw one without takes longer than to get them. */
+/**
+ * Maximum time to delay the first render while the initial data loads. Rendering an empty page first usually takes
+ * longer than loading the data.
+ */
 const FIRST_MS_MAX = 200;
 
 drawVisibleText();

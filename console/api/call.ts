@@ -1,4 +1,4 @@
-/** The SDK over HTTP: one function, typed by the SDK's own interfaces. */
+/** HTTP client for the console API. Calls are typed with the SDK's own interfaces. */
 import type {
   Admin,
   BellwetherClient,
@@ -8,10 +8,13 @@ import type {
 } from '../../src/client/types/types.js';
 import type { Outcome } from '../../src/errors/error-table.js';
 
-/** Longest wait for an answer. The broker gives up before. */
+/** Maximum time to wait for a response. It is longer than the broker's own request timeout. */
 const CALL_MS_MAX = 20_000;
 
-/** What the console's API has of the SDK; records travel in a form of their own. */
+/**
+ * SDK methods that `call` can invoke. Records use a separate JSON encoding, so fetch and produce have their own
+ * functions.
+ */
 type Operations = Pick<
   BellwetherClient,
   | 'metadata'
@@ -47,7 +50,10 @@ type Operations = Pick<
     | 'revoke'
   >;
 
-/** Bytes of a record: text where they are UTF-8. `bytes` is the whole size of what was cut off. */
+/**
+ * A record key, value or header value: text if it is valid UTF-8, otherwise hexadecimal. `bytes` is set only if the
+ * data was truncated, and holds the full size.
+ */
 export type Bytes =
   | { readonly text: string; readonly bytes?: number }
   | { readonly hex: string; readonly bytes?: number };
@@ -81,7 +87,7 @@ export interface Session {
   readonly needsToken: boolean;
 }
 
-/** A refusal of the broker, or UNREACHABLE when there was no answer. */
+/** An error returned by the broker, or UNREACHABLE if the broker did not respond. */
 export class ApiError extends Error {
   readonly reason: string;
   readonly outcome: Outcome;
@@ -94,7 +100,10 @@ export class ApiError extends Error {
   }
 }
 
-/** Calls an operation of the SDK. @throws ApiError */
+/**
+ * Calls an SDK method through the console API.
+ * @throws ApiError
+ */
 export function call<M extends keyof Operations>(
   method: M,
   ...args: Parameters<Operations[M]>
@@ -102,7 +111,10 @@ export function call<M extends keyof Operations>(
   return post(method, args);
 }
 
-/** Committed records from `offset` on. @throws ApiError */
+/**
+ * Fetches committed records, starting at `offset`.
+ * @throws ApiError
+ */
 export function fetchRecords(
   ref: PartitionRef,
   offset: number,
@@ -112,23 +124,35 @@ export function fetchRecords(
   return post('fetch', [ref, offset, options], signal);
 }
 
-/** Where a partition begins or ends, or has records of a time on. @throws ApiError */
+/**
+ * Returns a partition's earliest offset, its latest offset, or the first offset at or after a timestamp.
+ * @throws ApiError
+ */
 export async function offsetAt(ref: PartitionRef, at: OffsetPosition): Promise<number> {
   const { offset } = await post<{ readonly offset: number }>('listOffsets', [ref, at]);
   return offset;
 }
 
-/** @throws ApiError */
+/**
+ * Appends one record to a partition.
+ * @throws ApiError
+ */
 export function produceRecord(ref: PartitionRef, record: RecordToSend): Promise<ProduceResult> {
   return post('produce', [ref, [record]]);
 }
 
-/** Who looks, and what that one may do. @throws ApiError */
+/**
+ * Returns the current user and the console's access level.
+ * @throws ApiError
+ */
 export function loadSession(): Promise<Session> {
   return request('session', { method: 'GET' });
 }
 
-/** @throws ApiError UNAUTHENTICATED for a token that the cluster does not know. */
+/**
+ * Logs in with a token, which the broker returns in a session cookie.
+ * @throws ApiError UNAUTHENTICATED if the token is invalid or revoked.
+ */
 export async function logIn(token: string): Promise<void> {
   await post('login', [token]);
 }
@@ -137,7 +161,10 @@ export async function logOut(): Promise<void> {
   await post('logout', []);
 }
 
-/** @throws ApiError */
+/**
+ * Sends a GET request to the console API and returns the parsed response.
+ * @throws ApiError
+ */
 export function get<T>(path: string): Promise<T> {
   return request(path, { method: 'GET' });
 }
@@ -160,7 +187,7 @@ async function request<T>(path: string, init: RequestInit, signal?: AbortSignal)
     signal: signal === undefined ? deadline : AbortSignal.any([signal, deadline]),
   }).catch((error: unknown) => {
     if (signal?.aborted === true) throw error;
-    throw new ApiError('UNREACHABLE', 'The broker that serves this page does not answer.', 'UNKNOWN');
+    throw new ApiError('UNREACHABLE', 'The broker that serves this page is unreachable.', 'UNKNOWN');
   });
   const answer: unknown = await response.json().catch(() => undefined);
   if (response.ok) return answer as T;
@@ -172,5 +199,5 @@ function refusal(status: number, answer: unknown): ApiError {
     readonly error?: { readonly reason: string; readonly message: string; readonly outcome: Outcome };
   };
   if (error !== undefined) return new ApiError(error.reason, error.message, error.outcome);
-  return new ApiError('INTERNAL', `The broker answered with status ${String(status)}.`, 'UNKNOWN');
+  return new ApiError('INTERNAL', `The broker responded with HTTP status ${String(status)}.`, 'UNKNOWN');
 }

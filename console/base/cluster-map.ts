@@ -1,12 +1,14 @@
-/** Who leads every partition, in the fewest bytes: numbers are places in `brokers`. Pure. */
+/**
+ * The cluster map: a compact table of the leader of every partition. Brokers are encoded as indexes into `brokers`.
+ */
 import type { LeadershipChange } from '../../src/client/types/leadership-types.js';
 
-/** No broker. */
+/** Broker index that means "no broker", for example for a partition without a leader. */
 export const NOBODY = -1;
 
 export interface MappedTopic {
   readonly name: string;
-  /** Of each partition. */
+  /** Broker index of each partition's leader, indexed by partition number. */
   readonly leaders: number[];
   readonly preferred: readonly number[];
 }
@@ -15,12 +17,12 @@ export interface ClusterMap {
   readonly brokers: readonly string[];
   readonly alive: readonly boolean[];
   readonly controller: number;
-  /** Of the last change of leadership that is in it. */
+  /** Sequence number of the last leader change that the map includes. */
   sequence: number;
   readonly topics: readonly MappedTopic[];
 }
 
-/** With the topics that the product keeps for itself behind those of its users. */
+/** Returns a copy of the map in which internal topics are listed after user topics. */
 export function arranged(map: ClusterMap): ClusterMap {
   const [own, others] = [true, false].map((isOwn) =>
     map.topics.filter(({ name }) => name.startsWith('__') === isOwn),
@@ -29,8 +31,9 @@ export function arranged(map: ClusterMap): ClusterMap {
 }
 
 /**
- * Enters a change into the map. One that is in it already comes again with its first write; of a partition or broker that the
- * map does not have, a whole map comes soon.
+ * Applies a leader change to the map in place. A change that was already applied is ignored; the broker sends each
+ * change a second time to report its first write. A change for an unknown partition or broker is also ignored,
+ * because the broker soon sends a new map.
  */
 export function applyChange(map: ClusterMap, { sequence, topic, partition, leader }: LeadershipChange): void {
   if (sequence <= map.sequence) return;
@@ -43,9 +46,9 @@ export function applyChange(map: ClusterMap, { sequence, topic, partition, leade
 export interface Tally {
   readonly partitions: number;
   readonly leaderless: number;
-  /** Partitions that a live leader leads which is not the preferred one. */
+  /** Number of partitions that have a leader other than their preferred leader. */
   readonly notPreferred: number;
-  /** Partitions that each broker leads. */
+  /** Number of partitions that each broker leads, indexed like `brokers`. */
   readonly ledBy: readonly number[];
 }
 

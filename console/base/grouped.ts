@@ -1,4 +1,4 @@
-/** Items by what they have in common, in the order in which each key came first. Pure. */
+/** Groups items by key. Groups are ordered by the first occurrence of their key. */
 export function grouped<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, T[]> {
   const groups = new Map<K, T[]>();
   for (const item of items) {

@@ -1,32 +1,32 @@
 /**
- * What the pages know of the cluster at any moment: who leads what, and the changes of leadership.
+ * Shared store for the live cluster state: the cluster map and the leadership history.
  *
- * One stream of events feeds it while somebody looks. When the broker that serves it dies, the store says so, asks
- * again, and goes on where it was.
+ * A single server-sent event stream updates the store while the page is visible. If the broker that serves the
+ * stream fails, the store reports the lost connection, reconnects and resumes.
  */
 import { useLayoutEffect, useState } from 'preact/hooks';
 import type { LeadershipChange } from '../../src/client/types/leadership-types.js';
 import { ApiError, call, get } from '../api/call.js';
 import { applyChange, arranged, type ClusterMap } from './cluster-map.js';
 
-/** From a broken stream to the next try. */
+/** Delay before reconnecting after the event stream fails. */
 const RETRY_MS = 1_000;
 
-/** Changes that are asked for at the beginning. */
+/** Number of past leader changes to load when connecting. */
 const HISTORY_LIMIT = 1_000;
 
-/** Changes that the page remembers; the oldest are forgotten. */
+/** Maximum number of leader changes retained in memory. The oldest are evicted first. */
 const CHANGES_MAX = 10_000;
 
 export interface Live {
-  /** `lost`: the broker does not answer; what is shown is from before. */
+  /** Connection state. In state `lost` the broker is unreachable and the other fields are stale. */
   readonly state: 'connecting' | 'live' | 'lost' | 'refused';
   readonly map: ClusterMap | undefined;
-  /** The newest last. Undefined until they are known. */
+  /** Leader changes, oldest first. Undefined until the history has loaded. */
   readonly changes: readonly LeadershipChange[] | undefined;
-  /** What came while this page was open, by sequence: it is shown as it comes. */
+  /** Sequence numbers of the changes received while the page was open. The timeline animates these changes. */
   readonly fresh: ReadonlySet<number>;
-  /** Why the broker refuses. */
+  /** Authentication or authorization error that the broker returned, in state `refused`. */
   readonly error: ApiError | undefined;
 }
 
@@ -45,10 +45,13 @@ let retry: ReturnType<typeof setTimeout> | undefined;
 let drawing = false;
 let isFollowed = false;
 
-/** The present state; the component is drawn again as it changes, once a frame at most. */
+/**
+ * Returns the live cluster state and re-renders the component when it changes. Leader changes are batched per
+ * animation frame.
+ */
 export function useLive(): Live {
   const [live, setLive] = useState(now);
-  // Before the first picture, not after it: the map may come meanwhile.
+  // Subscribe before the first paint, because the cluster map may arrive before a regular effect runs.
   useLayoutEffect(() => {
     const changed = (): void => {
       setLive(now);
@@ -62,7 +65,10 @@ export function useLive(): Live {
   return live;
 }
 
-/** Follows the cluster while the page is visible: nothing costs a broker anything while nobody looks. Again it changes nothing. */
+/**
+ * Subscribes to cluster events while the page is visible, so a hidden page puts no load on the broker. Calling it
+ * again has no effect.
+ */
 export function followCluster(): void {
   if (isFollowed) return;
   isFollowed = true;
@@ -81,7 +87,7 @@ function looked(): void {
   else if (source === undefined) void begin();
 }
 
-/** Resolves once there is something to show of the cluster, if only why there is not more. */
+/** Resolves when the first connection attempt has either loaded the cluster map or failed. */
 export function firstSeen(): Promise<void> {
   return new Promise((resolve) => {
     const changed = (): void => {
@@ -104,7 +110,7 @@ async function begin(): Promise<void> {
   clearTimeout(retry);
   try {
     const history = call('listFailovers', { limit: HISTORY_LIMIT });
-    // The map is shown as soon as it is there.
+    // The map is published before the history is awaited, so prevent an unhandled rejection in the meantime.
     history.catch(() => undefined);
     const map = arranged(await get<ClusterMap>('map'));
     publish({ state: 'live', map, error: undefined });
@@ -130,7 +136,8 @@ function listen(after: number): void {
   });
   stream.addEventListener('map', ({ data }: MessageEvent<string>) => {
     const map = arranged(JSON.parse(data) as ClusterMap);
-    // The broker may have heard of the last changes after it made the map.
+    // Reapply the known leader changes, because the broker may have built this map before it received the latest
+    // ones.
     for (const change of ordered()) applyChange(map, change);
     publish({ map });
   });
@@ -141,7 +148,7 @@ function listen(after: number): void {
   });
 }
 
-/** The stream ended: says so, and tries again. */
+/** Publishes a connection failure and schedules a reconnect. */
 function lose(error: unknown): void {
   pause();
   const refused =
@@ -158,7 +165,8 @@ function refusalOf(data: unknown): ApiError | undefined {
 
 function remember(change: LeadershipChange): void {
   const known = bySequence.get(change.sequence);
-  // A change comes a second time with its first write; the history may be older than that.
+  // The broker resends a change when its first write is acknowledged. Do not overwrite that version with an older
+  // one from the history.
   if (known?.timeline?.firstWriteMs !== undefined && change.timeline?.firstWriteMs === undefined) return;
   bySequence.set(change.sequence, change);
   if (bySequence.size <= CHANGES_MAX) return;
@@ -171,7 +179,9 @@ function ordered(): LeadershipChange[] {
   return [...bySequence.values()].sort((one, other) => one.sequence - other.sequence);
 }
 
-/** Thousands of changes may come at once: they are drawn together. */
+/**
+ * Publishes the leader changes on the next animation frame, so that a burst of thousands causes only one render.
+ */
 function drawSoon(): void {
   if (drawing) return;
   drawing = true;

@@ -1,29 +1,32 @@
-/** Answers that stay fresh while somebody looks at them. */
+/** Hooks for polling the console API while the page is visible, and for running one-off actions. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ApiError } from '../api/call.js';
 
-/** From one answer to the next question. */
+/** Default delay between a response and the next request. */
 const REFRESH_MS = 5_000;
 
-/** A question rests for so many times as long as its answer took: what is hard to tell is asked seldom. */
+/**
+ * Minimum polling delay, as a multiple of the last request's duration, so that expensive requests are sent less
+ * often.
+ */
 const REST = 10;
 const REST_MS_MAX = 60_000;
 
-/** The pause after a failure: the broker may soon be back. */
+/** Delay before retrying a failed request. It is short because the broker may recover quickly. */
 const RETRY_MS = 1_000;
 
 export interface Answer<T> {
-  /** The last that was given; stays when a later question fails. */
+  /** Most recent successful result. It is retained when a later request fails. */
   readonly data: T | undefined;
-  /** Why the last question failed. */
+  /** Error from the last request, if that request failed. */
   readonly error: ApiError | undefined;
-  /** Asks now, such as after a change. */
+  /** Sends a request immediately, for example after a modification. */
   readonly refresh: () => void;
 }
 
 /**
- * Asks, and again every `everyMs` while the page is visible; begins anew when `key` changes. `first` is an answer that is
- * there already.
+ * Calls `load` immediately and then every `intervalMs` while the page is visible. Polling restarts when `key`
+ * changes. If `initialData` is given, it is used in place of the first request.
  */
 export function usePolled<T>(
   load: () => Promise<T>,
@@ -39,7 +42,7 @@ export function usePolled<T>(
   const latest = useRef(load);
   latest.current = load;
   const refresh = useRef<() => void>(() => undefined);
-  // Not after the first picture, but before it: the answer may be in it.
+  // Start the request before the first paint, so that a fast response is included in that paint.
   useLayoutEffect(() => {
     const polling = poll(
       () => latest.current(),
@@ -106,11 +109,11 @@ export interface Action<A extends readonly unknown[], T> {
   readonly busy: boolean;
   readonly error: ApiError | undefined;
   readonly result: T | undefined;
-  /** Forgets result and error. */
+  /** Clears the result and the error. */
   readonly reset: () => void;
 }
 
-/** Something that the user asks for once: whether it runs, and how it ended. */
+/** Wraps an asynchronous user action and tracks whether it is in progress, its result and its error. */
 export function useAction<A extends readonly unknown[], T>(work: (...args: A) => Promise<T>): Action<A, T> {
   const idle = { busy: false, error: undefined, result: undefined };
   const [state, setState] = useState<Pick<Action<A, T>, 'busy' | 'error' | 'result'>>(idle);

@@ -1,9 +1,12 @@
-/** Every view has an address below /console/, which can be sent to a colleague. */
+/** Client-side router. Every view has a shareable URL under /console/. */
 import { useEffect, useState } from 'preact/hooks';
 
 const BASE = '/console/';
 
-/** Where the page is: `/console/topics/orders?tab=records` is path `topics`, `orders` and query `tab`. */
+/**
+ * A parsed console URL. For example, `/console/topics/orders?tab=records` has the path segments `topics` and
+ * `orders` and the query parameter `tab`.
+ */
 export interface Place {
   readonly path: readonly string[];
   readonly query: Readonly<Record<string, string>>;
@@ -18,12 +21,13 @@ export function placeOf(pathname: string, search: string): Place {
   return { path, query: Object.fromEntries(new URLSearchParams(search)) };
 }
 
-/** The address of a view; what is undefined or empty stays out of it. */
+/** Builds the URL of a view. Query parameters that are undefined or empty are omitted. */
 export function addressOf(
   path: readonly string[],
   query: Readonly<Record<string, string | undefined>> = {},
 ): string {
-  // A browser goes up at a part that is "..", however it is encoded.
+  // Browsers resolve a ".." segment even if it is percent-encoded, so escape a leading "." or "~" with a "~"
+  // prefix.
   const parts = path.map((part) => encodeURIComponent(part).replace(/^(?=[.~])/, '~'));
   const given = Object.entries(query).flatMap(([name, value]) =>
     value === undefined || value === '' ? [] : [[name, value]],
@@ -32,14 +36,14 @@ export function addressOf(
   return `${BASE}${parts.join('/')}${search}`;
 }
 
-/** Goes to another address of the console; `replace` leaves no trace for "back". */
+/** Navigates to a console URL. With `replace`, it replaces the current history entry instead of adding one. */
 export function goTo(address: string, { replace = false }: { readonly replace?: boolean } = {}): void {
   if (replace) history.replaceState(undefined, '', address);
   else history.pushState(undefined, '', address);
   dispatchEvent(new Event('popstate'));
 }
 
-/** The present place; the component is drawn again when it changes. */
+/** Returns the current route and re-renders the component when the route changes. */
 export function usePlace(): Place {
   const [place, setPlace] = useState(here);
   useEffect(() => {
@@ -54,7 +58,7 @@ export function usePlace(): Place {
   return place;
 }
 
-/** Links into the console change the view without loading the page anew. */
+/** Intercepts clicks on links within the console, so that they change the view without a page reload. */
 export function followLinks(): void {
   document.addEventListener('click', (event) => {
     if (event.defaultPrevented || event.button !== 0) return;
@@ -73,7 +77,7 @@ function here(): Place {
   return placeOf(location.pathname, location.search);
 }
 
-/** An address that somebody typed may be no valid encoding. */
+/** Decodes a path segment. A segment with invalid percent-encoding, as in a mistyped URL, is returned unchanged. */
 function decoded(part: string): string {
   try {
     return decodeURIComponent(part);

@@ -1,4 +1,4 @@
-/** Who looks at the console, and what that one may do. */
+/** Context that provides the current user and the console's access level. */
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
 import type { Session } from '../api/call.js';

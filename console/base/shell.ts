@@ -1,30 +1,30 @@
 /**
- * Command lines that do what a view does, to be pasted into a shell. Pure.
+ * Builds the CLI commands that the console offers for pasting into a shell.
  *
- * Names and records come from strangers: no control or bidi character gets into a line, for a terminal would obey the one, and
- * people would misread the other.
+ * Names and records are untrusted input. Control characters and bidirectional formatting characters are always
+ * escaped, because a terminal would interpret the former and the latter could disguise the command.
  */
 
-/** What no shell reads as anything but text. */
+/** Matches arguments that need no quoting in any shell. */
 const PLAIN = /^[\w@%+=:,./-]+$/;
 
 const UNSEEN = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
 
-/** `bellwether` with arguments, each quoted where it has to be. */
+/** Returns a `bellwether` command line, with arguments quoted as necessary. */
 export function commandLine(...words: readonly (string | number)[]): string {
   return ['bellwether', ...words.map((word) => quoted(String(word)))].join(' ');
 }
 
-/** One word of a command line. */
+/** Quotes one shell argument if necessary. */
 export function quoted(text: string): string {
   if (PLAIN.test(text)) return text;
   if (text.search(UNSEEN) < 0) return `'${text.replaceAll("'", String.raw`'\''`)}'`;
-  // As bash, zsh and POSIX since 2024 have it.
+  // Use $'...' quoting, which bash, zsh and POSIX.1-2024 shells support.
   const escaped = text.replaceAll('\\', String.raw`\\`).replaceAll("'", String.raw`\'`);
   return `$'${escaped.replaceAll(UNSEEN, octal)}'`;
 }
 
-/** The format with which `printf` prints exactly `text`, quoted. */
+/** Returns a quoted `printf` format string that prints exactly `text`. */
 export function printfFormat(text: string): string {
   const escaped = text
     .replaceAll('\\', String.raw`\\`)
@@ -33,7 +33,7 @@ export function printfFormat(text: string): string {
   return `'${escaped.replaceAll("'", String.raw`'\''`)}'`;
 }
 
-/** The bytes of a character as escapes. */
+/** Returns the UTF-8 bytes of a character as octal escapes. */
 function octal(character: string): string {
   const bytes = [...new TextEncoder().encode(character)];
   return bytes.map((byte) => `\\${byte.toString(8).padStart(3, '0')}`).join('');

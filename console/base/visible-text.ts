@@ -1,31 +1,37 @@
 /**
- * Names and records are written by strangers. Whatever of them is drawn passes here: characters that cannot be seen, or that
- * turn the direction of what stands beside them, are shown by their numbers, so that nothing looks like what it is not.
+ * Escapes invisible characters in all rendered text. Names and records are untrusted input, so invisible characters
+ * and bidirectional controls are shown as code points to prevent spoofing.
  */
 import { options, type VNode } from 'preact';
 
-/** Controls but tab and line feed, format and bidi characters, lone surrogates, line separators, and fillers without a shape. */
+/**
+ * Matches control characters other than tab and line feed, format and bidirectional characters, lone surrogates,
+ * line and paragraph separators, and default-ignorable code points.
+ */
 const UNSEEN =
   /(?![\t\n]|\u{FE0E}|\u{FE0F})[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}]/gu;
 
-/** Joins two pictures into one, as in many emoji. */
+/** Matches an emoji followed by a zero-width joiner that combines it with the next emoji. */
 const JOINED_PICTURES =
   /(\p{Extended_Pictographic}\u{FE0F}?\p{Emoji_Modifier}?)\u{200D}(?=\p{Extended_Pictographic})/gu;
 
-/** Stands for a joiner that is left as it is. */
+/** The zero-width joiner, which is left unescaped inside emoji sequences. */
 const JOINER = '\u{200D}';
 
-/** `text` with what cannot be seen made visible: a control as its picture, anything else as ‹U+202E›. */
+/**
+ * Escapes the invisible characters in `text`. An ASCII control character becomes its Unicode control picture, and
+ * any other becomes a code point such as ‹U+202E›.
+ */
 export function visible(text: string): string {
   if (text.search(UNSEEN) < 0) return text;
   const parts = text.split(JOINED_PICTURES);
-  // Every second part is the picture before a joiner.
+  // The parts at odd indexes are the captured emoji that precede a joiner.
   return parts
     .map((part, index) => (index % 2 === 1 ? `${part}${JOINER}` : part.replaceAll(UNSEEN, pictureOf)))
     .join('');
 }
 
-/** On one line: line feeds and tabs are made visible too. */
+/** Escapes invisible characters, including line feeds and tabs, so that the text fits on one line. */
 export function visibleLine(text: string): string {
   return visible(text).replaceAll('\n', '␊').replaceAll('\t', '␉');
 }
@@ -37,14 +43,14 @@ function pictureOf(character: string): string {
   return `‹U+${point.toString(16).toUpperCase().padStart(4, '0')}›`;
 }
 
-/** Attributes that people read or hear. */
+/** Attributes whose values are displayed or read by screen readers. */
 const SPOKEN = ['title', 'aria-label', 'placeholder'] as const;
 
-/** From now on every text that Preact draws is visible, whichever view it is in. */
+/** Installs a Preact hook that escapes invisible characters in all rendered text. */
 export function drawVisibleText(): void {
   options.vnode = (vnode: VNode<unknown>) => {
     const drawn = vnode as { readonly type: unknown; props: unknown };
-    // A text node's properties are its text.
+    // For a text node, `props` is the text itself.
     if (typeof drawn.props === 'string') drawn.props = visible(drawn.props);
     else if (typeof drawn.type === 'string') makeAttributesVisible(drawn.props as Record<string, unknown>);
   };

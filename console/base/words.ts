@@ -1,18 +1,21 @@
-/** Numbers, sizes and times as people read them. Pure. */
+/** Formats numbers, sizes and times for display. */
 
-/** 10000 is "10,000". Not by Intl, which takes longer to load than all of the page. */
+/**
+ * Formats a number with thousands separators, such as "10,000". It avoids `Intl`, which takes longer to initialize
+ * than the whole page takes to load.
+ */
 export function count(value: number): string {
   return String(value).replaceAll(/(?<!\.\d*)\B(?=(?:\d{3})+(?!\d))/g, ',');
 }
 
-/** "1 partition", "10,000 partitions". */
+/** Formats a count with a singular or plural noun, such as "1 partition" or "10,000 partitions". */
 export function counted(value: number, noun: string): string {
   return `${count(value)} ${value === 1 ? noun : `${noun}s`}`;
 }
 
 const SIZES = ['B', 'KiB', 'MiB', 'GiB', 'TiB'] as const;
 
-/** 1572864 is "1.5 MiB". */
+/** Formats a size in binary units. For example, 1572864 becomes "1.5 MiB". */
 export function size(bytes: number): string {
   let unit = 0;
   let value = bytes;
@@ -27,7 +30,7 @@ const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
 const DAY_MS = 24 * HOUR_MS;
 
-/** "4.2 ms", "47 ms", "1.3 s", "12 min", "3 h", "9 days". */
+/** Formats a duration, such as "4.2 ms", "47 ms", "1.3 s", "12 min", "3 h" or "9 days". */
 export function duration(ms: number): string {
   if (ms === 0) return '0 ms';
   if (ms < 9.95) return `${ms.toFixed(1)} ms`;
@@ -39,25 +42,25 @@ export function duration(ms: number): string {
   return `${count(Math.round(ms / DAY_MS))} days`;
 }
 
-/** "just now", "12 s ago". */
+/** Formats a past time relative to `nowMs`, such as "just now" or "12 s ago". */
 export function ago(sinceMs: number, nowMs: number): string {
   const ms = nowMs - sinceMs;
   return ms < 2_000 ? 'just now' : `${duration(ms)} ago`;
 }
 
-/** "n1", "n1 and n2", "n1, n2 and n3". */
+/** Joins items into an English list, such as "n1 and n2" or "n1, n2 and n3". */
 export function listed(items: readonly string[]): string {
   if (items.length < 2) return items.join('');
   return `${items.slice(0, -1).join(', ')} and ${String(items.at(-1))}`;
 }
 
-/** The first letter as a capital one, unless the text begins with one of `names`. */
+/** Capitalizes the first letter, unless the text starts with one of `names`. */
 export function sentence(text: string, names: readonly string[] = []): string {
   if (names.some((name) => text.startsWith(`${name} `))) return text;
   return text.slice(0, 1).toUpperCase() + text.slice(1);
 }
 
-/** The time of the day, with milliseconds: "14:03:07.512". */
+/** Formats the local time of day with milliseconds, such as "14:03:07.512". */
 export function clockTime(ms: number): string {
   const date = new Date(ms);
   const two = (value: number): string => String(value).padStart(2, '0');
@@ -65,7 +68,7 @@ export function clockTime(ms: number): string {
   return `${two(date.getHours())}:${two(date.getMinutes())}:${seconds}`;
 }
 
-/** As `clockTime`, with the day in front: "2026-12-21 14:03:07.512". */
+/** Formats the local date and time, such as "2026-12-21 14:03:07.512". */
 export function dateTime(ms: number): string {
   const date = new Date(ms);
   if (Number.isNaN(date.getTime())) return count(ms);
@@ -73,7 +76,10 @@ export function dateTime(ms: number): string {
   return `${String(date.getFullYear())}-${two(date.getMonth() + 1)}-${two(date.getDate())} ${clockTime(ms)}`;
 }
 
-/** What a field for a local time has, as ISO 8601 in UTC, which commands take; empty while it is none. */
+/**
+ * Converts the value of a `datetime-local` input to ISO 8601 in UTC, which the CLI accepts. Returns an empty string
+ * if the value is not a valid time.
+ */
 export function isoTime(local: string): string {
   const ms = new Date(local).getTime();
   return Number.isNaN(ms) ? '' : new Date(ms).toISOString();

@@ -1,4 +1,4 @@
-/** The brokers: whether each is well and why not, what it runs, what it leads, and whether it can be stopped. */
+/** The Brokers page: each broker's health, version and leader count, and whether it is safe to stop. */
 import type {
   BrokerDescription,
   BrokerHealth,
@@ -57,16 +57,16 @@ function Broker({ broker, health }: BrokerProps) {
       <Health health={health} alive={broker.alive} />
       <dl>
         <Fact name="Leads" value={counted(leaderCount, 'partition')} />
-        <Fact name="Keeps" value={counted(replicaCount, 'replica')} />
-        <Fact name="Release" value={releaseText(broker, health)} />
-        <Fact name="Clients connect to" value={address === '' ? 'not known' : address} />
-        <Fact name="Brokers connect to" value={peerAddress} />
+        <Fact name="Hosts" value={counted(replicaCount, 'replica')} />
+        <Fact name="Version" value={releaseText(broker, health)} />
+        <Fact name="Client address" value={address === '' ? 'unknown' : address} />
+        <Fact name="Peer address" value={peerAddress} />
         {rack !== '' && <Fact name="Rack" value={rack} />}
         {health?.diskFreeBytes !== undefined && (
-          <Fact name="Free on its disk" value={size(health.diskFreeBytes)} />
+          <Fact name="Free disk space" value={size(health.diskFreeBytes)} />
         )}
         {health?.certificatesEndMs !== undefined && (
-          <Fact name="Certificates end" value={dateTime(health.certificatesEndMs)} />
+          <Fact name="Certificate expiry" value={dateTime(health.certificatesEndMs)} />
         )}
       </dl>
       {broker.alive && <StopCheck id={id} />}
@@ -84,7 +84,7 @@ function Fact({ name, value }: { readonly name: string; readonly value: string }
 }
 
 function Health({ health, alive }: { readonly health: BrokerHealth | undefined; readonly alive: boolean }) {
-  if (health === undefined) return alive ? null : <p class="state bad">Does not answer</p>;
+  if (health === undefined) return alive ? null : <p class="state bad">Unreachable</p>;
   const { serving, causes, warnings } = health;
   return (
     <>
@@ -103,7 +103,7 @@ function Health({ health, alive }: { readonly health: BrokerHealth | undefined; 
   );
 }
 
-/** Asked again and again: the answer changes when another broker dies. */
+/** Shows whether a broker is safe to stop. It polls because the result changes when another broker fails. */
 function StopCheck({ id }: { readonly id: string }) {
   const answer = usePolled(() => call('checkBrokerStop', id), id);
   return (
@@ -115,10 +115,10 @@ function StopCheck({ id }: { readonly id: string }) {
 }
 
 function stopText({ canStop, blockedPartitions, examples }: BrokerStopCheck): string {
-  if (canStop) return 'It can be stopped: every partition can be written without it.';
+  if (canStop) return 'Safe to stop: all partitions remain writable without this broker.';
   const named = examples.slice(0, 3).map(({ topic, partition }) => `${topic} / ${String(partition)}`);
   const more = blockedPartitions > named.length ? ', …' : '';
-  return `Do not stop it: ${counted(blockedPartitions, 'partition')} could not be written (${named.join(', ')}${more}).`;
+  return `Not safe to stop: ${counted(blockedPartitions, 'partition')} would be unavailable for writes (${named.join(', ')}${more}).`;
 }
 
 function statusText({ status }: BrokerDescription): string {
@@ -126,18 +126,18 @@ function statusText({ status }: BrokerDescription): string {
     case 'ACTIVE':
       return '';
     case 'JOINING':
-      return 'awaited';
+      return 'joining';
     case 'REPLACING':
-      return 'its lost disk is being replaced';
+      return 'replacing lost disk';
     case 'REMOVING':
-      return 'is being removed';
+      return 'being removed';
     case 'UNKNOWN':
-      return 'status not known';
+      return 'status unknown';
   }
 }
 
 function releaseText(broker: BrokerDescription, health: BrokerHealth | undefined): string {
-  const version = health?.version ?? broker.version ?? 'not known';
+  const version = health?.version ?? broker.version ?? 'unknown';
   const level = health?.featureLevel ?? broker.featureLevel;
   return level === undefined ? version : `${version}, feature level ${count(level)}`;
 }

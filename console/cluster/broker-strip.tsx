@@ -1,4 +1,7 @@
-/** The brokers: the legend of the grid, who lives, and how many partitions each leads. */
+/**
+ * A row of broker cards that shows each broker's status and leader count. It is also the legend of the partition
+ * grid.
+ */
 import { brokerColour } from '../parts/broker-name.js';
 import { count } from '../base/words.js';
 import type { ClusterMap, Tally } from '../base/cluster-map.js';
@@ -22,7 +25,7 @@ export function BrokerStrip({ map, tally, highlighted, onHighlight }: BrokerStri
               type="button"
               class={alive ? 'broker' : 'broker down'}
               aria-pressed={highlighted === place}
-              title="Show only what this broker leads"
+              title="Highlight the partitions that this broker leads"
               onClick={() => {
                 onHighlight(highlighted === place ? undefined : place);
               }}
@@ -50,6 +53,6 @@ export function BrokerStrip({ map, tally, highlighted, onHighlight }: BrokerStri
 }
 
 function stateOf(alive: boolean, isController: boolean): string {
-  if (!alive) return 'does not answer';
+  if (!alive) return 'unreachable';
   return isController ? 'controller' : '';
 }

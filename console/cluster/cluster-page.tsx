@@ -1,4 +1,4 @@
-/** The cluster as it is now: brokers, who leads every partition, and how leadership moved. */
+/** The Cluster page: the brokers, the leader of every partition and the leadership history. */
 import { useState } from 'preact/hooks';
 import { type Live, useLive } from '../base/live.js';
 import { Command } from '../parts/command.js';
@@ -50,7 +50,7 @@ function Cluster({ live, map }: { readonly live: Live; readonly map: ClusterMap 
           )}
           {tally.notPreferred > 0 && (
             <p class="soft">
-              A cut corner: {counted(tally.notPreferred, 'partition')} not led by the preferred leader.
+              Clipped corner: not led by the preferred leader ({counted(tally.notPreferred, 'partition')}).
             </p>
           )}
         </section>
@@ -62,7 +62,7 @@ function Cluster({ live, map }: { readonly live: Live; readonly map: ClusterMap 
             leader={map.topics[place]?.leaders[chosen.partition]}
             onClose={() => {
               goTo(addressOf([]), { replace: true });
-              // The keyboard focus returns to the grid.
+              // Return the keyboard focus to the grid.
               document.querySelector<HTMLElement>('.grid')?.focus({ preventScroll: true });
             }}
           />
@@ -70,7 +70,7 @@ function Cluster({ live, map }: { readonly live: Live; readonly map: ClusterMap 
       </div>
       <section aria-labelledby="timeline">
         <h2 id="timeline">
-          Changes of leadership <span class="soft">{lastChange(live.changes ?? [], Date.now())}</span>
+          Leader changes <span class="soft">{lastChange(live.changes ?? [], Date.now())}</span>
         </h2>
         {live.changes === undefined ? (
           <Loading />
@@ -86,19 +86,22 @@ function Cluster({ live, map }: { readonly live: Live; readonly map: ClusterMap 
 function NoTopics() {
   return (
     <p class="empty">
-      There is no topic yet. <a href={addressOf(['topics'])}>Create one</a>, or let a producer write to one.
+      No topics yet. <a href={addressOf(['topics'])}>Create a topic</a>, or produce a record to create one
+      automatically.
     </p>
   );
 }
 
-/** What an operator wants to know first, as one sentence. */
+/** Summarizes the health of the cluster for the page heading. */
 function headlineOf({ brokers, alive }: ClusterMap, { leaderless, partitions }: Tally): string {
   const down = brokers.filter((_, place) => alive[place] !== true);
-  const brokersDown = `${listed(down)} ${down.length === 1 ? 'does' : 'do'} not answer`;
+  const brokersDown = `${listed(down)} ${down.length === 1 ? 'is' : 'are'} unreachable`;
   if (leaderless > 0) {
     const without = `${counted(leaderless, 'partition')} ${leaderless === 1 ? 'has' : 'have'} no leader`;
     return down.length === 0 ? `${without}.` : `${without}: ${brokersDown}.`;
   }
   if (down.length > 0) return `${brokersDown}. Every partition has a leader.`;
-  return partitions === 0 ? 'All brokers answer.' : 'All is well: every partition has a leader.';
+  return partitions === 0
+    ? 'All brokers are online.'
+    : 'All brokers are online. Every partition has a leader.';
 }

@@ -1,21 +1,23 @@
 /**
- * The timeline of leadership: changes that have one cause are one episode, and each change is a bar of phases. Pure.
+ * Data model of the leadership timeline. Leader changes with a common cause are grouped into an episode, and each
+ * change is divided into phases.
  *
- * When a broker dies, all that it led moves within milliseconds: that is one thing that happened, not thousands.
+ * When a broker fails, all of its partitions change leader within milliseconds. The timeline shows them as one
+ * episode instead of thousands of events.
  */
 import type { LeadershipChange, LeadershipTimeline } from '../../src/client/types/leadership-types.js';
 
-/** Changes of one cause that are further apart are episodes of their own. */
+/** Maximum gap between consecutive leader changes of one episode. A longer gap starts a new episode. */
 const EPISODE_GAP_MS = 2_000;
 
 export interface Episode {
-  /** The smallest sequence in it: stays the same while it grows. */
+  /** Lowest sequence number in the episode. It stays the same when changes are added. */
   readonly id: number;
-  /** By sequence. */
+  /** Leader changes in the episode, ordered by sequence number. */
   readonly changes: readonly LeadershipChange[];
 }
 
-/** The newest first. `changes` are ordered by sequence. */
+/** Groups leader changes into episodes, newest first. `changes` must be ordered by sequence number. */
 export function episodesOf(changes: readonly LeadershipChange[]): Episode[] {
   const episodes: LeadershipChange[][] = [];
   const open = new Map<string, LeadershipChange[]>();
@@ -45,7 +47,7 @@ function near(one: LeadershipChange, other: LeadershipChange): boolean {
   return Math.abs(other.changedAtMs - one.changedAtMs) <= EPISODE_GAP_MS;
 }
 
-/** What changes of one episode have in common. */
+/** Returns the key that all leader changes of one episode share. */
 function reasonOf({ cause, leader, previousLeader = '' }: LeadershipChange): string {
   switch (cause) {
     case 'CREATED':
@@ -54,7 +56,7 @@ function reasonOf({ cause, leader, previousLeader = '' }: LeadershipChange): str
       return cause;
     case 'BALANCED':
       return `${cause} ${leader}`;
-    // One death is noticed in either way by different brokers.
+    // Different brokers may detect the same failure through a lost connection or through missed heartbeats.
     case 'CONNECTION_LOST':
     case 'HEARTBEAT_MISSED':
       return `LOST ${previousLeader}`;
@@ -71,7 +73,7 @@ export interface Phase {
   readonly ms: number;
 }
 
-/** The phases that are known, each behind the one before. */
+/** Returns the measured phases of a leader change. Each phase starts when the previous one ends. */
 export function phasesOf(timeline: LeadershipTimeline): Phase[] {
   const known: readonly (readonly [PhaseName, number | undefined])[] = [
     ['detect', timeline.detectMs],
@@ -88,13 +90,13 @@ export function phasesOf(timeline: LeadershipTimeline): Phase[] {
   });
 }
 
-/** A bar that is so many times as long as the median is cut off: it would make all others invisible. */
+/** Maximum bar length as a multiple of the median. Longer bars are truncated so that the others remain visible. */
 const MEDIANS_MAX = 4;
 
-/** Room behind a bar for its first write. */
+/** Factor by which the time axis is extended to leave space for the first-write phase. */
 const ROOM = 1.4;
 
-/** A round number of milliseconds into which the bars fit, but for those that are much longer than the others. */
+/** Returns the length of the time axis: a round number of milliseconds that fits all bars except outliers. */
 export function scaleOf(changes: readonly LeadershipChange[]): number {
   const totals = totalsOf(changes);
   const median = totals[Math.floor((totals.length - 1) / 2)] ?? 0;
@@ -104,25 +106,25 @@ export function scaleOf(changes: readonly LeadershipChange[]): number {
   return magnitude * (steps.find((step) => step * magnitude >= wanted) ?? 10);
 }
 
-/** The slowest first: they are what clients felt. */
+/** Sorts leader changes by duration, slowest first, because the slowest affect clients most. */
 export function slowestFirst(changes: readonly LeadershipChange[]): LeadershipChange[] {
   return changes.toSorted((one, other) => (other.timeline?.totalMs ?? 0) - (one.timeline?.totalMs ?? 0));
 }
 
-/** The middle of the totals; undefined when none is known. */
+/** Returns the median duration of the leader changes, or undefined if none has timings. */
 export function medianTotalMs(changes: readonly LeadershipChange[]): number | undefined {
   const totals = totalsOf(changes);
   return totals[Math.floor(totals.length / 2)];
 }
 
-/** Those that are known, the shortest first. */
+/** Returns the durations of the leader changes that have timings, shortest first. */
 function totalsOf(changes: readonly LeadershipChange[]): number[] {
   return changes
     .flatMap(({ timeline }) => (timeline === undefined ? [] : [timeline.totalMs]))
     .sort((one, other) => one - other);
 }
 
-/** How many of the changes each broker got, the most first. */
+/** Counts the leader changes per new leader, highest count first. */
 export function newLeaders(changes: readonly LeadershipChange[]): [broker: string, count: number][] {
   const counts = new Map<string, number>();
   for (const { leader } of changes) counts.set(leader, (counts.get(leader) ?? 0) + 1);

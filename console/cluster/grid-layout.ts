@@ -1,24 +1,24 @@
 /**
- * Where each partition is drawn: topics are blocks of cells that flow like words, so that ten thousand partitions fit into
- * one picture. Pure.
+ * Computes the layout of the partition grid. Each topic is a block of cells, and blocks wrap like words in a
+ * paragraph, so that 10,000 partitions fit in one view.
  */
 
-/** Room for the name of a topic above its cells. */
+/** Height of the topic label above each block, in pixels. */
 const LABEL_HEIGHT = 17;
 
-/** Room between blocks. */
+/** Gap between blocks, in pixels. */
 const BLOCK_GAP = 14;
 
-/** Names of topics get at least this. */
+/** Minimum block width in pixels, which leaves space for the topic name. */
 const BLOCK_WIDTH_MIN = 84;
 
-/** Cells that stand in one row at least, if there are so many. */
+/** Number of cells in a row before a block wraps, if the grid is wide enough. */
 const COLUMNS_MIN = 16;
 
-/** A topic with more is so many times as wide as it is high: long rows would leave no room beside them. */
+/** Aspect ratio of the block of a large topic. Longer rows would leave no space for other blocks beside it. */
 const WIDTH_TO_HEIGHT = 4;
 
-/** Edges of a cell by the number of partitions: the first row that has room. */
+/** Cell size and gap by total partition count. The first entry whose `partitionsMax` is not exceeded applies. */
 const SIZES: readonly { readonly partitionsMax: number; readonly cell: number; readonly gap: number }[] = [
   { partitionsMax: 64, cell: 44, gap: 4 },
   { partitionsMax: 400, cell: 24, gap: 3 },
@@ -29,7 +29,7 @@ const SIZES: readonly { readonly partitionsMax: number; readonly cell: number; r
 export interface Block {
   readonly topic: number;
   readonly partitionCount: number;
-  /** Of its name; the cells begin below. */
+  /** Left edge of the block. `x` and `y` locate the topic label, and the cells start below it. */
   readonly x: number;
   readonly y: number;
   readonly width: number;
@@ -38,7 +38,7 @@ export interface Block {
 
 export interface GridLayout {
   readonly cell: number;
-  /** From one cell to the next. */
+  /** Distance between the origins of adjacent cells: the cell size plus the gap. */
   readonly pitch: number;
   readonly blocks: readonly Block[];
   readonly height: number;
@@ -49,7 +49,7 @@ export interface CellPlace {
   readonly partition: number;
 }
 
-/** Lays the topics out, in their order, in `width` pixels. */
+/** Lays out the topics in order, in a grid that is `width` pixels wide. */
 export function layoutOf(partitionCounts: readonly number[], width: number): GridLayout {
   const total = partitionCounts.reduce((sum, count) => sum + count, 0);
   const { cell, gap } = SIZES.find(({ partitionsMax }) => total <= partitionsMax) ?? { cell: 8, gap: 1 };
@@ -75,7 +75,7 @@ export function layoutOf(partitionCounts: readonly number[], width: number): Gri
   return { cell, pitch, blocks, height: y + rowHeight };
 }
 
-/** The upper left corner of a cell. */
+/** Returns the coordinates of the top left corner of a cell. */
 export function cornerOf(
   { pitch }: GridLayout,
   { x, y, columns }: Block,
@@ -84,7 +84,7 @@ export function cornerOf(
   return [x + (partition % columns) * pitch, y + LABEL_HEIGHT + Math.floor(partition / columns) * pitch];
 }
 
-/** The partition at a point; undefined between them. */
+/** Returns the partition at a point, or undefined if the point is outside all cells. */
 export function cellAt({ blocks, pitch }: GridLayout, x: number, y: number): CellPlace | undefined {
   for (const block of blocks) {
     const column = Math.floor((x - block.x) / pitch);
@@ -96,7 +96,7 @@ export function cellAt({ blocks, pitch }: GridLayout, x: number, y: number): Cel
   return undefined;
 }
 
-/** Blocks of which something is between two heights. */
+/** Returns the blocks that overlap the vertical range from `top` to `bottom`. */
 export function blocksBetween({ blocks, pitch }: GridLayout, top: number, bottom: number): Block[] {
   return blocks.filter(
     ({ y, partitionCount, columns }) =>
@@ -104,7 +104,10 @@ export function blocksBetween({ blocks, pitch }: GridLayout, top: number, bottom
   );
 }
 
-/** Where an arrow key leads: left and right to the next partition, over the ends of topics; up and down by rows. */
+/**
+ * Returns the cell that a navigation key moves to. Left and right move by one partition, and up and down move by
+ * one row. Moving past either end of a topic continues in the adjacent topic.
+ */
 export function neighbourOf(layout: GridLayout, from: CellPlace, key: string): CellPlace | undefined {
   const { blocks } = layout;
   const block = blocks[from.topic];

@@ -1,15 +1,15 @@
-/** Paints the partitions onto a canvas, coloured by leader; what has just changed glows for a moment. */
+/** Paints the partition grid on a canvas, coloured by leader. A cell glows briefly when its leader changes. */
 import { visible } from '../base/visible-text.js';
 import { type ClusterMap, type MappedTopic, NOBODY } from '../base/cluster-map.js';
 import { type Block, blocksBetween, cornerOf, type GridLayout } from './grid-layout.js';
 
-/** How long a change of leadership glows. */
+/** Duration of the glow animation after a leader change. */
 const GLOW_MS = 1_400;
 
-/** From here on a cell has room for the name of its leader. */
+/** Minimum cell size, in pixels, at which a cell is labelled with its leader's ID. */
 const LABELLED_CELL = 40;
 
-/** Colours that the style sheet gives brokers. */
+/** Number of broker colours defined in the style sheet. */
 const BROKER_COLOURS = 7;
 
 const FONT = 'system-ui, sans-serif';
@@ -17,15 +17,15 @@ const FONT = 'system-ui, sans-serif';
 export interface Picture {
   readonly map: ClusterMap;
   readonly layout: GridLayout;
-  /** First visible pixel of the layout. */
+  /** Vertical scroll offset of the viewport, in pixels. */
   readonly top: number;
   readonly width: number;
   readonly height: number;
-  /** All other brokers are faint. */
+  /** Index of the highlighted broker. The cells of all other brokers are dimmed. */
   readonly highlighted: number | undefined;
 }
 
-/** Partitions that changed together, by topic. */
+/** Partitions whose leaders changed in the same repaint, keyed by topic. */
 interface Glow {
   readonly sinceMs: number;
   readonly partitions: ReadonlyMap<string, readonly number[]>;
@@ -33,9 +33,9 @@ interface Glow {
 
 export class GridPainter {
   readonly #canvas: HTMLCanvasElement;
-  /** All but the glow, which is drawn over it frame by frame. */
+  /** Offscreen canvas that caches the grid without the glow, which is drawn over it on each animation frame. */
   readonly #still = document.createElement('canvas');
-  /** Leaders as they were painted last, by topic. */
+  /** Leaders at the time of the last repaint, keyed by topic. */
   #painted = new Map<string, readonly number[]>();
   #glows: Glow[] = [];
   #frame = 0;
@@ -80,7 +80,10 @@ export class GridPainter {
     this.#glows.push({ sinceMs: performance.now(), partitions: changed });
   }
 
-  /** Shows what was painted, and again while something glows. */
+  /**
+   * Copies the cached grid to the visible canvas and draws the glow. Repeats on each animation frame until the glow
+   * has faded.
+   */
   #show(picture: Picture, blocks: readonly Block[], glow: string): void {
     cancelAnimationFrame(this.#frame);
     const { layout, map, width, height, top } = picture;
@@ -103,7 +106,7 @@ export class GridPainter {
   }
 }
 
-/** An empty canvas of the size of the picture, on which one draws in pixels of the layout. */
+/** Resizes and clears a canvas, and returns a drawing context that uses layout coordinates. */
 function cleared(
   canvas: HTMLCanvasElement,
   { width, height, top }: Picture,
@@ -134,7 +137,7 @@ function drawNames(
   }
 }
 
-/** As much of a text as fits, with an ellipsis where it was cut. */
+/** Truncates text to fit `width`, adding an ellipsis if it was shortened. */
 function fitted(context: CanvasRenderingContext2D, text: string, width: number): string {
   if (context.measureText(text).width <= width) return text;
   let end = Math.min(text.length, Math.floor(width / 4));
@@ -142,7 +145,10 @@ function fitted(context: CanvasRenderingContext2D, text: string, width: number):
   return `${text.slice(0, end)}…`;
 }
 
-/** The cells of one leader: changing the colour for each cell would be slow. */
+/**
+ * Draws all cells of one leader. Cells are batched by leader because changing the fill colour for each cell is
+ * slow.
+ */
 function drawCells(
   context: CanvasRenderingContext2D,
   { layout, map, top, height }: Picture,
@@ -170,7 +176,7 @@ function drawCells(
       if (place !== NOBODY && preferred[partition] !== place) marks.push([x, y]);
     }
   }
-  // A cut corner: not led by its preferred leader.
+  // Clip the corner of each partition that is not led by its preferred leader.
   context.fillStyle = paper;
   const cut = Math.max(3, cell * 0.28);
   context.beginPath();
@@ -204,7 +210,7 @@ function drawLabel(
   context.fillText(String(partition), x + cell / 2, y + cell * 0.82);
 }
 
-/** Whether white text reads well on a colour written as #rrggbb. */
+/** Returns whether a #rrggbb colour is dark enough for white text. */
 function isDark(colour: string): boolean {
   const value = Number.parseInt(colour.trim().slice(1), 16);
   const [red, green, blue] = [value >> 16, (value >> 8) & 255, value & 255];

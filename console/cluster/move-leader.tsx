@@ -1,4 +1,6 @@
-/** "Move the leader here": first a dry run that says what would happen, then the move. */
+/**
+ * Button that transfers leadership to a replica. It shows the result of a dry run and asks for confirmation first.
+ */
 import type { PartitionRef } from '../../src/client/types/types-base.js';
 import { call } from '../api/call.js';
 import { Command } from '../parts/command.js';
@@ -12,7 +14,10 @@ interface MoveLeaderProps {
   readonly leader: string;
   readonly term: number;
   readonly target: string;
-  /** Told even when this view is gone: the target leads, so it is offered no more. */
+  /**
+   * Called after the transfer with the time for which writes were blocked. This component may already be unmounted,
+   * because it is not rendered for the leader.
+   */
   readonly onMoved: (refusedMs: number) => void;
 }
 
@@ -23,7 +28,7 @@ export function MoveLeader({ partition: ref, leader, term, target, onMoved }: Mo
     call('partitionFailover', { topic, partition, failedLeader: leader, target, dryRun: true }),
   );
   const move = useAction(async () => {
-    // In another term somebody else has moved it meanwhile, and nothing is done.
+    // `expectedTerm` prevents the transfer if leadership has changed in the meantime.
     const moved = await call('transferLeadership', { topic, partition }, { target, expectedTerm: term });
     onMoved(moved.timeline?.blockedMs ?? moved.transferMs);
   });
@@ -32,23 +37,23 @@ export function MoveLeader({ partition: ref, leader, term, target, onMoved }: Mo
   if (trial.result === undefined) {
     return (
       <button type="button" disabled={trial.busy} onClick={() => void trial.run()}>
-        Move the leader here
+        Transfer leadership
       </button>
     );
   }
   return (
     <div class="confirm" role="status">
       <p>
-        {trial.result.newLeader} would lead instead of {leader}. Writes wait for some milliseconds; no record
-        is lost.
+        {trial.result.newLeader} would replace {leader} as the leader. Writes are blocked for a few
+        milliseconds, and no records are lost.
       </p>
       {mayManage ? (
         <p class="buttons">
           <button type="button" class="main" disabled={move.busy} onClick={() => void move.run()}>
-            Move to {target}
+            Transfer to {target}
           </button>
           <button type="button" class="plain" onClick={trial.reset}>
-            Leave it
+            Cancel
           </button>
         </p>
       ) : (

@@ -1,4 +1,7 @@
-/** All partitions in one picture. A pointer or the arrow keys go from cell to cell; a click or Enter chooses one. */
+/**
+ * Interactive grid of all partitions. The pointer or the arrow keys move between cells, and a click or Enter
+ * selects one.
+ */
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { count } from '../base/words.js';
 import { type ClusterMap, NOBODY } from '../base/cluster-map.js';
@@ -7,7 +10,7 @@ import { GridPainter } from './grid-painter.js';
 
 interface PartitionGridProps {
   readonly map: ClusterMap;
-  /** Place of a broker; all others are faint. */
+  /** Index of the highlighted broker. The cells of all other brokers are dimmed. */
   readonly highlighted: number | undefined;
   readonly selected: CellPlace | undefined;
   readonly onSelect: (place: CellPlace) => void;
@@ -72,7 +75,7 @@ export function PartitionGrid({ map, highlighted, selected, onSelect }: Partitio
   );
 }
 
-/** The part of the layout that can be seen. */
+/** Tracks the size and scroll offset of the grid's viewport. */
 function useView(frame: { readonly current: HTMLDivElement | null }) {
   const [view, setView] = useState({ width: 0, height: 0, top: 0 });
   useLayoutEffect(() => {
@@ -100,7 +103,7 @@ function usePainter(picture: Parameters<GridPainter['paint']>[0]) {
   const latest = useRef(picture);
   latest.current = picture;
   const { map, layout, width, height, top, highlighted } = picture;
-  // The map is changed in place, and its sequence with it.
+  // The map is mutated in place, so `map.sequence` is the dependency that signals a leader change.
   useLayoutEffect(() => {
     if (canvas.current === null || width === 0) return;
     painter.current ??= new GridPainter(canvas.current);
@@ -126,7 +129,7 @@ interface OutlineProps {
   readonly place: CellPlace | undefined;
 }
 
-/** Around a cell, above the canvas: a pointer that moves has nothing painted anew. */
+/** Draws a cell's outline as an element above the canvas, so that pointer movement does not repaint the canvas. */
 function Outline({ kind, layout, place }: OutlineProps) {
   const block = place && layout.blocks[place.topic];
   if (place === undefined || block === undefined) return null;
@@ -146,7 +149,10 @@ interface CurrentCellProps {
   readonly top: number;
 }
 
-/** What the pointer or the keyboard is at: seen as a label, and heard as the option that it is. */
+/**
+ * Renders the tooltip of the cell under the pointer or keyboard cursor. Screen readers announce it as the active
+ * listbox option.
+ */
 function CurrentCell({ map, layout, place, selected, width, top }: CurrentCellProps) {
   const { topic, partition } = place;
   const block = layout.blocks[topic];
@@ -170,7 +176,9 @@ function CurrentCell({ map, layout, place, selected, width, top }: CurrentCellPr
         {mapped.name} / {partition}
       </strong>{' '}
       {leader === NOBODY ? 'has no leader' : `is led by ${String(map.brokers[leader])}`}
-      {leader !== preferred && preferred !== NOBODY && `; ${String(map.brokers[preferred])} is preferred`}
+      {leader !== preferred &&
+        preferred !== NOBODY &&
+        `; the preferred leader is ${String(map.brokers[preferred])}`}
     </div>
   );
 }
@@ -189,12 +197,12 @@ function idOf({ topic, partition }: CellPlace): string {
   return `partition-${String(topic)}-${String(partition)}`;
 }
 
-/** The old place where the new one is equal, so that nothing is drawn again. */
+/** Returns `before` if both arguments refer to the same cell, which avoids a re-render. */
 function same(before: CellPlace | undefined, after: CellPlace | undefined): CellPlace | undefined {
   return before?.topic === after?.topic && before?.partition === after?.partition ? before : after;
 }
 
-/** How many partitions of how many topics, for the line above the grid. */
+/** Formats the partition and topic counts for the heading above the grid. */
 export function extentOf({ topics }: ClusterMap, partitions: number): string {
   return `${count(partitions)} in ${count(topics.length)} ${topics.length === 1 ? 'topic' : 'topics'}`;
 }

@@ -1,4 +1,4 @@
-/** One partition: why it is led as it is, and how to move its leader. */
+/** Side panel for one partition. It explains the current leader and offers a leadership transfer. */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { standingWords } from '../../src/cli/reports/leadership-words.js';
 import type { LeaderExplanation, ReplicaStanding } from '../../src/client/types/leadership-types.js';
@@ -13,13 +13,13 @@ import { commandLine } from '../base/shell.js';
 import { duration, sentence } from '../base/words.js';
 import { MoveLeader } from './move-leader.js';
 
-/** Lags and cool-downs change quickly. */
+/** Polling interval for the leader explanation. It is short because replica lag and cool-downs change quickly. */
 const EXPLAIN_EVERY_MS = 2_000;
 
 interface PartitionPanelProps {
   readonly partition: PartitionRef;
   readonly brokers: readonly string[];
-  /** As the map has it: when it changes, the explanation does too. */
+  /** Broker index of the leader in the cluster map. The explanation is reloaded when it changes. */
   readonly leader: number | undefined;
   readonly onClose: () => void;
 }
@@ -63,7 +63,9 @@ export function PartitionPanel({ partition: ref, brokers, leader, onClose }: Par
           />
         )}
       </Loaded>
-      {refusedMs !== undefined && <p role="status">Moved. Writes waited for {duration(refusedMs)}.</p>}
+      {refusedMs !== undefined && (
+        <p role="status">Leadership transferred. Writes were blocked for {duration(refusedMs)}.</p>
+      )}
       {topic !== '__cluster' && (
         <p>
           <a href={addressOf(['topics', topic, 'records'], { partition: String(partition) })}>Records</a>
@@ -111,7 +113,7 @@ function Explained({ explained, brokers, partition, onMoved }: ExplainedProps) {
   );
 }
 
-/** Whether it makes sense to ask: what speaks against it otherwise, the dry run says. */
+/** Returns whether to offer a leadership transfer to a replica. The dry run reports any remaining obstacles. */
 function mayLead({ leads, obstacles }: ReplicaStanding): boolean {
   return !leads && !obstacles.includes('NOT_HEARD_FROM') && !obstacles.includes('LEARNER');
 }

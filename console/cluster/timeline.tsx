@@ -1,4 +1,4 @@
-/** The timeline of leadership: what happened, and where the time went. The newest is on top. */
+/** The leadership timeline: recent leader changes with their causes and phase durations, newest first. */
 import { useMemo, useState } from 'preact/hooks';
 import { causeText } from '../../src/cli/reports/leadership-words.js';
 import type { LeadershipChange } from '../../src/client/types/leadership-types.js';
@@ -15,28 +15,28 @@ import {
   slowestFirst,
 } from './episodes.js';
 
-/** Episodes, and bars of each, that are drawn before somebody asks for more. */
+/** Number of episodes, and of bars per episode, that are shown until the user expands the list. */
 const EPISODES_AT_FIRST = 12;
 const BARS_AT_FIRST = 4;
 const BARS_MAX = 300;
 
-/** The topic under which the cluster metadata tells of its leader. */
+/** Topic name under which leader changes of the metadata group are reported. */
 const METADATA_TOPIC = '__cluster';
 
-/** Marks of the ruler, as the tracks have lines. */
+/** Tick positions on the time axis. They match the grid lines behind the bars. */
 const QUARTERS = [0, 0.25, 0.5, 0.75, 1];
 
 const PHASES: Readonly<Record<PhaseName, string>> = {
-  detect: 'the old leader fell silent, and another broker noticed',
-  elect: 'a new leader was elected',
-  commit: 'the new leader committed, and takes writes',
-  'first write': 'the first record was acknowledged',
+  detect: 'Time to detect the failure of the previous leader',
+  elect: 'Time to elect a new leader',
+  commit: 'Time until the new leader commits its first entry and accepts writes',
+  'first write': 'Time until the new leader acknowledges its first record',
 };
 
 interface TimelineProps {
   readonly changes: readonly LeadershipChange[];
   readonly brokers: readonly string[];
-  /** Sequences that came while somebody looked. */
+  /** Sequence numbers of the changes received while the page was open. */
   readonly fresh: ReadonlySet<number>;
   readonly onSelect: (topic: string, partition: number) => void;
 }
@@ -49,7 +49,7 @@ export function Timeline({ changes, brokers, fresh, onSelect }: TimelineProps) {
   if (episodes.length === 0) {
     return (
       <p class="empty">
-        Leadership has not moved yet. Kill a broker, and watch: each change comes as a bar within
+        No leader changes yet. When a broker fails, each resulting leader change appears here within
         milliseconds.
       </p>
     );
@@ -77,11 +77,11 @@ export function Timeline({ changes, brokers, fresh, onSelect }: TimelineProps) {
   );
 }
 
-/** What the colours mean, above a ruler for all bars. */
+/** Renders the phase legend and the time axis that all bars share. */
 function Scale({ scaleMs }: { readonly scaleMs: number }) {
   return (
     <div class="scale">
-      <ul class="legend" aria-label="Phases of a change">
+      <ul class="legend" aria-label="Phases of a leader change">
         {Object.entries(PHASES).map(([name, meaning]) => (
           <li key={name} title={meaning}>
             <i class={`swatch ${className(name)}`} />
@@ -136,7 +136,7 @@ function EpisodeView({ episode: { changes }, brokers, fresh, scaleMs, onSelect }
           }}
         >
           {barsMax === BARS_AT_FIRST
-            ? `The slowest ${String(BARS_AT_FIRST)} of ${count(changes.length)}. `
+            ? `Showing the slowest ${String(BARS_AT_FIRST)} of ${count(changes.length)}. `
             : ''}
           Show {changes.length > BARS_MAX ? `the slowest ${String(BARS_MAX)}` : 'all'}
         </button>
@@ -145,25 +145,25 @@ function EpisodeView({ episode: { changes }, brokers, fresh, scaleMs, onSelect }
   );
 }
 
-function headlineOf({ cause, leader, previousLeader = 'the old leader' }: LeadershipChange): string {
+function headlineOf({ cause, leader, previousLeader = 'the previous leader' }: LeadershipChange): string {
   return sentence(causeText(cause, leader, previousLeader), [leader, previousLeader]);
 }
 
-/** "3 partitions moved to n2 and n3; half of them within 41 ms". */
+/** Summarizes an episode, such as "3 partitions moved to n2; median 41 ms". */
 function Summary({ changes, brokers }: Pick<TimelineProps, 'changes' | 'brokers'>) {
   const median = medianTotalMs(changes);
   const leaders = newLeaders(changes);
   return (
     <>
-      {counted(changes.length, 'partition')} to{' '}
+      {counted(changes.length, 'partition')} moved to{' '}
       {leaders.map(([broker, partitions], index) => (
         <span key={broker}>
           {index > 0 && ', '}
           <BrokerName id={broker} brokers={brokers} />
-          {leaders.length > 1 && ` ${count(partitions)}`}
+          {leaders.length > 1 && ` (${count(partitions)})`}
         </span>
       ))}
-      {changes.length > 1 && median !== undefined && `; half of them within ${duration(median)}`}
+      {changes.length > 1 && median !== undefined && `; median ${duration(median)}`}
     </>
   );
 }
@@ -186,7 +186,7 @@ function Bar({ change, brokers, scaleMs, isFresh, onSelect }: BarProps) {
       <button
         type="button"
         class="plain partition"
-        title={`${name}: why is it led as it is?`}
+        title={`Explain the leader of ${name}`}
         onClick={() => {
           onSelect(topic, partition);
         }}
@@ -211,14 +211,17 @@ function Bar({ change, brokers, scaleMs, isFresh, onSelect }: BarProps) {
             style={{ left: percent(fromMs), width: percent(Math.min(ms, Math.max(0, scaleMs - fromMs))) }}
           />
         ))}
-        <span class="spoken">{told}</span>
+        <span class="visually-hidden">{told}</span>
       </span>
       <span class="figure">{figureOf(change)}</span>
     </li>
   );
 }
 
-/** How long nobody could write: for a planned move, how long writes were refused. */
+/**
+ * Formats the time for which the partition was unavailable for writes. For a leadership transfer, this is the time
+ * for which writes were blocked.
+ */
 function figureOf({ timeline }: LeadershipChange): string {
   if (timeline === undefined) return '';
   return duration(timeline.blockedMs ?? timeline.totalMs);
@@ -228,8 +231,8 @@ function className(phase: string): string {
   return phase.replace(' ', '-');
 }
 
-/** When the newest change was, for the line above the timeline. */
+/** Formats the age of the latest leader change for the heading above the timeline. */
 export function lastChange(changes: readonly LeadershipChange[], nowMs: number): string {
   const last = changes.at(-1);
-  return last === undefined ? '' : `the last ${ago(last.changedAtMs, nowMs)}`;
+  return last === undefined ? '' : `latest: ${ago(last.changedAtMs, nowMs)}`;
 }

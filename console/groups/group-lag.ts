@@ -1,19 +1,24 @@
-/** How far a consumer group is behind, in records and in time. */
+/** Computes the lag of a consumer group, in records and in time. */
 import type { GroupDescription, StoredOffset } from '../../src/client/types/types-offsets.js';
 import { inTurns } from '../../src/base/in-turns.js';
 import { call, fetchRecords } from '../api/call.js';
 
-/** Topics, or partitions, that are asked for at the same time. */
+/** Maximum number of concurrent requests. */
 const ASKED_AT_ONCE = 8;
 
-/** Partitions of which the oldest unread record is looked at: those that lag most. */
+/**
+ * Maximum number of partitions for which the time lag is measured. The partitions with the highest lag are chosen.
+ */
 const DATED_MAX = 16;
 
 export interface PartitionLag extends StoredOffset {
-  /** Committed records that are not read yet; undefined where the partition did not answer. */
+  /**
+   * Number of committed records that the group has not consumed. Undefined if the partition's offsets are
+   * unavailable.
+   */
   readonly lag: number | undefined;
   readonly highWatermark: number | undefined;
-  /** Age of the oldest unread record; undefined where nothing lags, or it was not looked at. */
+  /** Age of the oldest unconsumed record. Undefined if there is no lag or the age was not measured. */
   readonly lagMs: number | undefined;
 }
 
@@ -49,7 +54,10 @@ export interface Bounds {
   readonly highWatermark: number;
 }
 
-/** What was deleted is not to be read any more. */
+/**
+ * Returns a partition's consumer lag and high watermark. Records below the log start offset do not count, because
+ * they have been deleted.
+ */
 export function lagOf(
   stored: StoredOffset,
   bounds: ReadonlyMap<string, Bounds>,
@@ -63,14 +71,17 @@ export function lagOf(
 async function boundsOf(offsets: readonly StoredOffset[]): Promise<Map<string, Bounds>> {
   const topics = [...new Set(offsets.map(({ topic }) => topic))];
   const logs = await inTurns(topics, ASKED_AT_ONCE, async (topic) => {
-    // A topic may be gone, or this user may not see it.
+    // The topic may have been deleted, or the user may lack permission to describe it.
     const found = await call('describeLogs', topic).catch(() => []);
     return found.map((log) => [nameOf({ topic, partition: log.partition }), log] as const);
   });
   return new Map(logs.flat());
 }
 
-/** Undefined for a user who may not read records. */
+/**
+ * Returns the age of the record at the committed offset. Returns undefined if the fetch fails, for example because
+ * the user lacks read permission.
+ */
 async function ageOf({ topic, partition, offset }: StoredOffset): Promise<number | undefined> {
   const fetched = await fetchRecords({ topic, partition }, offset, { maxRecords: 1 }).catch(() => undefined);
   const [record] = fetched?.records ?? [];

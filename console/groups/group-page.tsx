@@ -1,4 +1,4 @@
-/** One consumer group: its lag and the trend of it, its members, and where it goes on. */
+/** The page of one consumer group: its lag, lag history, committed offsets and members. */
 import { useEffect, useState } from 'preact/hooks';
 import type { GroupMember } from '../../src/client/types/types-offsets.js';
 import { grouped } from '../base/grouped.js';
@@ -15,7 +15,7 @@ import { stateText } from './groups-page.js';
 import { LagTrend, type Sample } from './lag-trend.js';
 import { ResetForm } from './reset-form.js';
 
-/** Two hours of answers. */
+/** Maximum number of points in the lag chart: two hours at the default polling interval. */
 const SAMPLES_MAX = 1_440;
 
 export function GroupPage({ group }: { readonly group: string }) {
@@ -54,13 +54,13 @@ function Group({ group, loaded, samples, onChanged }: GroupProps) {
           <dd>{counted(lag, 'record')}</dd>
         </div>
         <div>
-          <dt>Oldest unread record</dt>
-          <dd>{lag === 0 ? 'none' : lagMs === 0 ? 'not known' : `${duration(lagMs)} old`}</dd>
+          <dt>Oldest unconsumed record</dt>
+          <dd>{lag === 0 ? 'none' : lagMs === 0 ? 'unknown' : `${duration(lagMs)} old`}</dd>
         </div>
         <div>
           <dt>Members</dt>
           <dd>
-            {count(members.length)} <span class="soft">{stateText(state)}</span>
+            {count(members.length)} <span class="soft">({stateText(state)})</span>
           </dd>
         </div>
       </dl>
@@ -70,11 +70,11 @@ function Group({ group, loaded, samples, onChanged }: GroupProps) {
       <LagTrend samples={samples} />
       <h2>Partitions</h2>
       <Table
-        label={`Offsets of ${group}`}
+        label={`Committed offsets of ${group}`}
         columns={OFFSET_COLUMNS}
         rows={partitions}
         keyOf={nameOf}
-        empty="It has not committed an offset yet."
+        empty="This group has no committed offsets."
       />
       <h2>Members</h2>
       <Table
@@ -82,7 +82,7 @@ function Group({ group, loaded, samples, onChanged }: GroupProps) {
         columns={MEMBER_COLUMNS}
         rows={members}
         keyOf={({ memberId }) => memberId}
-        empty="It has no members now. Consumers that name their partitions are not members, and are not shown."
+        empty="This group has no active members. Consumers that use manual partition assignment are not listed."
       />
       {mayManage && partitions.length > 0 && (
         <ResetForm group={group} stored={partitions} memberCount={members.length} onChanged={onChanged} />
@@ -102,27 +102,32 @@ const OFFSET_COLUMNS: readonly Column<PartitionLag>[] = [
           from: 'offset',
           at: String(offset),
         })}
-        title="Show what it reads next"
+        title="Show records from the committed offset"
       >
         {topic} / {partition}
       </a>
     ),
   },
   {
-    head: 'Lag in records',
+    head: 'Lag (records)',
     kind: 'number',
     by: ({ lag = -1 }) => lag,
-    cell: ({ lag }) => (lag === undefined ? 'not known' : count(lag)),
+    cell: ({ lag }) => (lag === undefined ? 'unknown' : count(lag)),
   },
   {
-    head: 'Lag in time',
+    head: 'Lag (time)',
     kind: 'number',
     by: ({ lagMs = -1 }) => lagMs,
     cell: ({ lagMs }) => (lagMs === undefined ? '–' : duration(lagMs)),
   },
-  { head: 'Reads next', kind: 'number', by: ({ offset }) => offset, cell: ({ offset }) => count(offset) },
   {
-    head: 'End',
+    head: 'Committed offset',
+    kind: 'number',
+    by: ({ offset }) => offset,
+    cell: ({ offset }) => count(offset),
+  },
+  {
+    head: 'High watermark',
     kind: 'number',
     cell: ({ highWatermark }) => (highWatermark === undefined ? '–' : count(highWatermark)),
   },
@@ -135,17 +140,17 @@ const OFFSET_COLUMNS: readonly Column<PartitionLag>[] = [
 ];
 
 const MEMBER_COLUMNS: readonly Column<GroupMember>[] = [
-  { head: 'Member', by: ({ memberId }) => memberId, cell: ({ memberId }) => memberId },
-  { head: 'Client', by: ({ clientId = '' }) => clientId, cell: ({ clientId }) => clientId ?? '–' },
+  { head: 'Member ID', by: ({ memberId }) => memberId, cell: ({ memberId }) => memberId },
+  { head: 'Client ID', by: ({ clientId = '' }) => clientId, cell: ({ clientId }) => clientId ?? '–' },
   { head: 'Host', by: ({ host }) => host, cell: ({ host }) => host },
   {
-    head: 'Reads',
+    head: 'Assignment',
     kind: 'wide',
-    cell: ({ partitions }) => (partitions.length === 0 ? 'nothing now' : assignmentText(partitions)),
+    cell: ({ partitions }) => (partitions.length === 0 ? 'none' : assignmentText(partitions)),
   },
 ];
 
-/** "orders 0, 1, 4; payments 2". */
+/** Formats a member's assignment, such as "orders 0, 1, 4; payments 2". */
 function assignmentText(partitions: GroupMember['partitions']): string {
   const byTopic = grouped(partitions, ({ topic }) => topic);
   return [...byTopic]
@@ -153,7 +158,7 @@ function assignmentText(partitions: GroupMember['partitions']): string {
     .join('; ');
 }
 
-/** The lag of each answer since the page was opened. */
+/** Records the group's total lag from each poll since the page was opened. */
 function useSamples(loaded: GroupLag | undefined): readonly Sample[] {
   const [samples, setSamples] = useState<readonly Sample[]>([]);
   useEffect(() => {

@@ -1,4 +1,4 @@
-/** All consumer groups, and how far each is behind. */
+/** The Groups page: all consumer groups with their state and lag. */
 import type { GroupSummary } from '../../src/client/types/types-offsets.js';
 import { call } from '../api/call.js';
 import { Command } from '../parts/command.js';
@@ -24,7 +24,7 @@ const COLUMNS: readonly Column<GroupSummary>[] = [
     cell: ({ memberCount }) => count(memberCount),
   },
   {
-    head: 'Lag in records',
+    head: 'Lag (records)',
     kind: 'number',
     by: ({ lag }) => lag,
     cell: ({ lag }) => count(lag),
@@ -52,7 +52,7 @@ function GroupTable({ groups }: { readonly groups: readonly GroupSummary[] }) {
   const found = useFound(groups, ({ group }) => group);
   return (
     <>
-      {groups.length > 0 && <Finder label="Find a group" />}
+      {groups.length > 0 && <Finder label="Filter groups" />}
       <Table
         label="Consumer groups"
         columns={COLUMNS}
@@ -60,25 +60,25 @@ function GroupTable({ groups }: { readonly groups: readonly GroupSummary[] }) {
         keyOf={({ group }) => group}
         empty={
           groups.length === 0
-            ? 'There is no consumer group. One appears here once it has members, or has committed an offset.'
-            : 'No group has this in its name.'
+            ? 'No consumer groups yet. A group is listed when it has members or committed offsets.'
+            : 'No groups match the filter.'
         }
       />
     </>
   );
 }
 
-/** The states of Kafka's protocol in words; one of a later release as it is. */
+/** Returns the display name of a Kafka consumer group state. An unrecognized state is returned unchanged. */
 export function stateText(state: string): string {
   switch (state) {
     case 'Empty':
-      return 'no members';
+      return 'empty';
     case 'PreparingRebalance':
-      return 'members join';
+      return 'preparing rebalance';
     case 'CompletingRebalance':
-      return 'shares out partitions';
+      return 'completing rebalance';
     case 'Stable':
-      return 'reads';
+      return 'stable';
     default:
       return state;
   }

@@ -1,4 +1,4 @@
-/** The lag of a group since the page was opened. */
+/** Chart of a consumer group's lag since the page was opened. */
 import { useEffect, useRef } from 'preact/hooks';
 import type UPlot from 'uplot';
 import { count } from '../base/words.js';
@@ -22,7 +22,7 @@ export function LagTrend({ samples }: { readonly samples: readonly Sample[] }) {
     const observer = new ResizeObserver(() =>
       plot.current?.setSize({ width: element.clientWidth, height: HEIGHT }),
     );
-    // Only this view needs it, so it is no part of the first one.
+    // Load the chart library lazily, because only this view uses it.
     void import('./plot.js').then(({ linePlot }) => {
       if (isGone) return;
       plot.current = linePlot(element, HEIGHT, dataOf(latest.current));

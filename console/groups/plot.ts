@@ -1,9 +1,9 @@
-/** A line over time, in the colours of the page. */
+/** Creates a time-series line chart that uses the page's theme colours. */
 import UPlot from 'uplot';
 import 'uplot/dist/uPlot.min.css';
 import { clockTime, count } from '../base/words.js';
 
-/** Seconds that the line has room for at least: a single sample has no length. */
+/** Minimum span of the time axis, in seconds. A single data point would otherwise give a span of zero. */
 const RANGE_SECONDS_MIN = 60;
 
 export function linePlot(element: HTMLElement, height: number, data: [number[], number[]]): UPlot {
@@ -46,7 +46,10 @@ export function linePlot(element: HTMLElement, height: number, data: [number[], 
   );
 }
 
-/** Of the samples themselves: for a single one the plot would show years. */
+/**
+ * Returns the range of the time axis from the data points. For a single point, uPlot's default range would span
+ * years.
+ */
 function rangeOf(times: ArrayLike<number>): [number, number] {
   const first = times[0] ?? 0;
   return [first, Math.max(times[times.length - 1] ?? 0, first + RANGE_SECONDS_MIN)];

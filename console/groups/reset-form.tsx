@@ -1,4 +1,7 @@
-/** Sets a group back or forward: each topic is ticked by hand, and the present offsets stand beside the new ones. */
+/**
+ * Form that resets a consumer group's offsets. The user selects each topic explicitly and previews the current and
+ * new offsets before committing.
+ */
 import { useState } from 'preact/hooks';
 import type { StoredOffset } from '../../src/client/types/types-offsets.js';
 import type { OffsetPosition } from '../../src/client/types/types.js';
@@ -38,10 +41,11 @@ export function ResetForm({ group, stored, memberCount, onChanged }: ResetFormPr
   const target = to === 'time' ? `@${isoTime(time)}` : to;
   return (
     <details class="form">
-      <summary>Set where it goes on</summary>
+      <summary>Reset offsets</summary>
       {memberCount > 0 && (
         <Notice>
-          Stop its members first: those that read now are refused afterwards, or set the offsets back.
+          Stop the group's consumers first. Otherwise they are either fenced by the reset or overwrite the new
+          offsets with their next commit.
         </Notice>
       )}
       <form
@@ -66,14 +70,16 @@ export function ResetForm({ group, stored, memberCount, onChanged }: ResetFormPr
             plan.reset();
           }}
         />
-        <button disabled={ticked.length === 0 || plan.busy}>Show what would change</button>
+        <button disabled={ticked.length === 0 || plan.busy}>Preview changes</button>
       </form>
       {plan.result && (
         <Plan plan={plan.result} busy={reset.busy} onCarryOut={(planned) => void reset.run(planned)} />
       )}
       {plan.error && <Refusal error={plan.error} />}
       {reset.error && <Refusal error={reset.error} change />}
-      {reset.result !== undefined && <p role="status">Set in {counted(reset.result, 'partition')}.</p>}
+      {reset.result !== undefined && (
+        <p role="status">Offsets reset for {counted(reset.result, 'partition')}.</p>
+      )}
       {(ticked.length === 0 ? ['TOPIC'] : ticked).map((topic) => (
         <Command
           key={topic}
@@ -93,16 +99,16 @@ interface TargetProps {
 function Target({ to, time, onChange }: TargetProps) {
   return (
     <>
-      <Field label="Go on at">
+      <Field label="Reset to">
         <select
           value={to}
           onChange={into((next) => {
             onChange({ to: next, time });
           })}
         >
-          <option value="earliest">the beginning</option>
-          <option value="latest">the end</option>
-          <option value="time">a time</option>
+          <option value="earliest">Earliest offset</option>
+          <option value="latest">Latest offset</option>
+          <option value="time">Timestamp</option>
         </select>
       </Field>
       {to === 'time' && (
@@ -131,7 +137,7 @@ interface TopicTicksProps {
 function TopicTicks({ topics, ticked, onTick }: TopicTicksProps) {
   return (
     <fieldset>
-      <legend>In these topics</legend>
+      <legend>Topics</legend>
       {topics.map((topic) => (
         <label key={topic}>
           <input
@@ -151,9 +157,9 @@ function TopicTicks({ topics, ticked, onTick }: TopicTicksProps) {
 
 const PLAN_COLUMNS: readonly Column<PlannedOffset>[] = [
   { head: 'Partition', by: nameOf, cell: ({ topic, partition }) => `${topic} / ${String(partition)}` },
-  { head: 'Reads next now', kind: 'number', cell: ({ before }) => count(before) },
-  { head: 'Then', kind: 'number', cell: ({ offset }) => count(offset) },
-  { head: 'Difference', kind: 'number', cell: ({ before, offset }) => differenceText(offset - before) },
+  { head: 'Current offset', kind: 'number', cell: ({ before }) => count(before) },
+  { head: 'New offset', kind: 'number', cell: ({ offset }) => count(offset) },
+  { head: 'Effect', kind: 'number', cell: ({ before, offset }) => differenceText(offset - before) },
 ];
 
 interface PlanProps {
@@ -166,11 +172,11 @@ function Plan({ plan, busy, onCarryOut }: PlanProps) {
   return (
     <>
       <Table
-        label="What would change"
+        label="Offset reset preview"
         columns={PLAN_COLUMNS}
         rows={plan}
         keyOf={nameOf}
-        empty="Nothing would change."
+        empty="No offsets to reset."
       />
       <button
         type="button"
@@ -180,7 +186,7 @@ function Plan({ plan, busy, onCarryOut }: PlanProps) {
           onCarryOut(plan);
         }}
       >
-        Set {counted(plan.length, 'offset')}
+        Reset {counted(plan.length, 'offset')}
       </button>
     </>
   );
@@ -188,7 +194,9 @@ function Plan({ plan, busy, onCarryOut }: PlanProps) {
 
 function differenceText(difference: number): string {
   if (difference === 0) return 'none';
-  return difference < 0 ? `reads ${count(-difference)} again` : `skips ${count(difference)}`;
+  return difference < 0
+    ? `replays ${counted(-difference, 'record')}`
+    : `skips ${counted(difference, 'record')}`;
 }
 
 function positionOf(to: string, time: string): OffsetPosition {

@@ -1,4 +1,4 @@
-/** Sets where a consumer group goes on: planned first, so that everybody sees what would change. */
+/** Resets a consumer group's offsets in two steps, plan and apply, so that the user can preview the change. */
 import type { PartitionRef } from '../../src/client/types/types-base.js';
 import type { StoredOffset } from '../../src/client/types/types-offsets.js';
 import type { OffsetPosition } from '../../src/client/types/types.js';
@@ -6,16 +6,16 @@ import { inTurns } from '../../src/base/in-turns.js';
 import { call, offsetAt } from '../api/call.js';
 import { grouped } from '../base/grouped.js';
 
-/** Partitions that are asked for at the same time. */
+/** Maximum number of concurrent offset lookups. */
 const ASKED_AT_ONCE = 8;
 
-/** Offsets that one call commits. */
+/** Maximum number of offsets in one commit request. */
 const OFFSETS_A_CALL = 1_000;
 
 export interface PlannedOffset extends PartitionRef {
   readonly before: number;
   readonly offset: number;
-  /** That the commit claims; undefined for a group that counts none. */
+  /** Generation that the commit claims. Undefined if the group does not use generations. */
   readonly generation: number | undefined;
 }
 
@@ -25,12 +25,13 @@ export function planReset(stored: readonly StoredOffset[], to: OffsetPosition): 
     partition,
     before,
     offset: await offsetAt({ topic, partition }, to),
-    // The next one, so that the member that reads now cannot set the offset back. Null travels for undefined.
+    // Claim the next generation to fence the active consumer, which could otherwise overwrite the offset. The JSON
+    // response encodes a missing generation as null.
     generation: typeof generation === 'number' ? generation + 1 : undefined,
   }));
 }
 
-/** The calls of a plan: each for one generation. */
+/** Splits a reset plan into commit requests. All offsets in one request have the same generation. */
 export function commitsOf(plan: readonly PlannedOffset[]): PlannedOffset[][] {
   const byGeneration = grouped(plan, ({ generation }) => generation);
   return [...byGeneration.values()].flatMap((same) =>

@@ -1,6 +1,9 @@
-/** A broker with its colour, which is the same in every view. */
+/** Renders a broker ID with its colour, which is the same in every view. */
 
-/** Brokers have the colours `--broker-0` to `--broker-6`: a cluster has seven at most. */
+/**
+ * Returns the CSS colour for a broker index. The style sheet defines `--broker-0` to `--broker-6`, because a
+ * cluster has at most seven brokers.
+ */
 export function brokerColour(place: number): string {
   return place < 0 ? 'var(--nobody)' : `var(--broker-${String(place % 7)})`;
 }

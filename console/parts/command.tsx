@@ -1,14 +1,14 @@
-/** The command that does the same as a view, to be copied. */
+/** Shows the CLI command that is equivalent to a view, with a copy button. */
 import { useEffect, useRef, useState } from 'preact/hooks';
 
-/** For so long a button says that it has copied. */
+/** Time for which the copy button shows its confirmation. */
 const COPIED_MS = 1_500;
 
 export function Command({ line }: { readonly line: string }) {
   const text = useRef<HTMLElement>(null);
   return (
     <p class="command">
-      <span class="soft">In a terminal</span>
+      <span class="soft">CLI command</span>
       <code ref={text}>{line}</code>
       <CopyButton text={line} shownIn={() => text.current} />
     </p>
@@ -18,7 +18,10 @@ export function Command({ line }: { readonly line: string }) {
 interface CopyButtonProps {
   readonly text: string;
   readonly label?: string;
-  /** What to select where the browser lets no page copy: it does only over HTTPS and on this machine. */
+  /**
+   * Returns the element to select if the Clipboard API is unavailable. Browsers provide the API only over HTTPS and
+   * on localhost.
+   */
   readonly shownIn?: () => HTMLElement | null;
 }
 
@@ -34,16 +37,16 @@ export function CopyButton({ text, label = 'Copy', shownIn }: CopyButtonProps) {
     };
   }, [said]);
   const copy = async (): Promise<void> => {
-    // Undefined where the page came over plain HTTP from another machine.
+    // `navigator.clipboard` is undefined if the page was loaded over plain HTTP from a remote host.
     const clipboard = navigator.clipboard as Clipboard | undefined;
     try {
-      if (clipboard === undefined) throw new Error('no clipboard');
+      if (clipboard === undefined) throw new Error('the Clipboard API is unavailable');
       await clipboard.writeText(text);
       setSaid('Copied');
     } catch {
       const element = shownIn?.();
       if (element) getSelection()?.selectAllChildren(element);
-      setSaid(element ? 'Selected: press Ctrl+C' : 'The browser refuses');
+      setSaid(element ? 'Selected: press Ctrl+C' : 'Clipboard unavailable');
     }
   };
   return (

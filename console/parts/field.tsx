@@ -1,4 +1,4 @@
-/** One labelled field of a form. */
+/** A labelled form field. */
 import type { ComponentChildren } from 'preact';
 
 interface FieldProps {
@@ -18,14 +18,14 @@ export function Field({ label, hint, wide = false, children }: FieldProps) {
   );
 }
 
-/** Hands on what somebody types or chooses. */
+/** Returns an event handler that passes the input's current value to `setValue`. */
 export function into(take: (text: string) => void): (event: Parameters<typeof textOf>[0]) => void {
   return (event) => {
     take(textOf(event));
   };
 }
 
-/** The text that an input or select has now. */
+/** Returns the current value of the input or select element that handles an event. */
 export function textOf({ currentTarget }: { readonly currentTarget: { readonly value: string } }): string {
   return currentTarget.value;
 }

@@ -1,4 +1,4 @@
-/** Narrows a long list by a part of a name; the text is in the address. */
+/** Search box that filters a list by name. The filter text is stored in the URL. */
 import { addressOf, goTo, usePlace } from '../base/router.js';
 import { textOf } from './field.js';
 
@@ -18,7 +18,7 @@ export function Finder({ label }: { readonly label: string }) {
   );
 }
 
-/** Those whose name has the text of the finder in it, whatever the case. */
+/** Returns the items whose name contains the filter text, ignoring case. */
 export function useFound<T>(all: readonly T[], nameOf: (each: T) => string): readonly T[] {
   const wanted = usePlace().query['find']?.toLowerCase() ?? '';
   return wanted === '' ? all : all.filter((each) => nameOf(each).toLowerCase().includes(wanted));

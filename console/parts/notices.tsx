@@ -1,9 +1,9 @@
-/** What a view shows while it has nothing to show: it loads, it may not, it failed. */
+/** Loading indicators, error messages and notices that all views share. */
 import type { ComponentChildren } from 'preact';
 import type { ApiError } from '../api/call.js';
 import type { Answer } from '../base/polling.js';
 
-/** Draws what was answered, or why there is no answer. */
+/** Renders the result of a polled request: a loading indicator, an error, or the data. */
 export function Loaded<T>({
   answer,
   children,
@@ -21,11 +21,11 @@ export function Loaded<T>({
   );
 }
 
-/** Appears only when the answer takes long. */
+/** Renders a loading indicator, which becomes visible only if the response is slow. */
 export function Loading() {
   return (
     <div class="loading" role="status">
-      <span class="spoken">Loading</span>
+      <span class="visually-hidden">Loading</span>
       <i />
       <i />
       <i />
@@ -33,21 +33,21 @@ export function Loading() {
   );
 }
 
-/** Whether anything was changed: the question that every error answers. */
+/** Message for each error outcome, which tells the user whether the failed request took effect. */
 const OUTCOMES = {
-  NOT_APPLIED: 'Nothing was changed.',
-  UNKNOWN: 'It is not known whether it was applied: look before you try again.',
-  APPLIED: 'It was applied all the same.',
+  NOT_APPLIED: 'No changes were made.',
+  UNKNOWN: 'The change may have been applied. Check the current state before you retry.',
+  APPLIED: 'The change was applied despite the error.',
 } as const;
 
-/** Why something was refused. `change` says that something was to be changed. */
+/** Renders an API error. If `change` is set, the request was a modification and its outcome is also shown. */
 export function Refusal({ error, change = false }: { readonly error: ApiError; readonly change?: boolean }) {
   if (error.reason === 'UNREACHABLE' && !change) return null;
   const forbidden = error.reason === 'PERMISSION_DENIED';
   return (
     <div class={forbidden ? 'notice' : 'notice bad'} role="alert">
       <p>
-        <strong>{forbidden ? 'You have no right to this.' : error.message}</strong>
+        <strong>{forbidden ? 'Permission denied.' : error.message}</strong>
       </p>
       {forbidden && <p>{error.message}</p>}
       <p class="soft">
@@ -58,7 +58,7 @@ export function Refusal({ error, change = false }: { readonly error: ApiError; r
   );
 }
 
-/** Something that people should know or do. */
+/** Renders a highlighted informational or warning message. */
 export function Notice({
   children,
   bad = false,

@@ -1,21 +1,21 @@
-/** A table that is cut off where it is long, sorts by its columns, and becomes a list of cards on a narrow window. */
+/** A sortable table that loads long lists incrementally. On a narrow window, its rows are displayed as cards. */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { count } from '../base/words.js';
 
-/** Rows that are drawn at first, and with each "more". */
+/** Number of rows rendered initially and added by each click on "Show more". */
 const ROWS_AT_ONCE = 200;
 
 export interface Column<Row> {
   readonly head: string;
   readonly cell: (row: Row) => ComponentChildren;
-  /** What the column sorts by; without it, it does not. */
+  /** Returns the sort key of a row. If omitted, the column is not sortable. */
   readonly by?: (row: Row) => string | number;
   readonly kind?: 'number' | 'wide' | 'actions';
 }
 
 interface TableProps<Row> {
-  /** What is in it, for screen readers. */
+  /** Accessible name of the table, for screen readers. */
   readonly label: string;
   readonly columns: readonly Column<Row>[];
   readonly rows: readonly Row[];
@@ -34,7 +34,7 @@ export function Table<Row>({ label, columns, rows, keyOf, empty }: TableProps<Ro
   const [shownMax, setShownMax] = useState(ROWS_AT_ONCE);
   if (rows.length === 0) return <div class="empty">{empty}</div>;
   const shown = sorted(rows, columns, order).slice(0, shownMax);
-  // The roles stay when the style sheet makes cards of the rows.
+  // Explicit ARIA roles preserve the table semantics when the style sheet displays the rows as cards.
   return (
     <>
       <table role="table" aria-label={label}>
@@ -59,7 +59,7 @@ export function Table<Row>({ label, columns, rows, keyOf, empty }: TableProps<Ro
       </table>
       {rows.length > shownMax && (
         <p class="cut">
-          {count(shownMax)} of {count(rows.length)} are shown.{' '}
+          {count(shownMax)} of {count(rows.length)} rows shown.{' '}
           <button
             type="button"
             class="plain"
@@ -93,7 +93,8 @@ function Head<Row>({ column: { head, by, kind }, index, order, onOrder }: HeadPr
         <button
           type="button"
           onClick={() => {
-            // Of numbers people want the largest.
+            // Numeric columns sort in descending order first, because the largest values are usually the most
+            // relevant.
             onOrder({ column: index, descending: own === undefined ? kind === 'number' : !own.descending });
           }}
         >

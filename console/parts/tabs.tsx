@@ -1,4 +1,4 @@
-/** Views of one thing, each with an address of its own. */
+/** A tab bar in which each tab links to its own URL. */
 
 interface TabsProps {
   readonly label: string;

@@ -1,4 +1,4 @@
-/** Headers as people type them: NAME=VALUE, each on a line. Pure. */
+/** Converts record headers to and from editable text, with one NAME=VALUE pair per line. */
 import type { FetchedRecord, RecordToSend } from '../api/call.js';
 
 export function headersOf(lines: string): RecordToSend['headers'] {
@@ -11,7 +11,7 @@ export function headersOf(lines: string): RecordToSend['headers'] {
     });
 }
 
-/** Those that can be typed; bytes that are no text are left out. */
+/** Formats headers as editable text. Headers with binary values are omitted. */
 export function headersText(headers: FetchedRecord['headers']): string {
   return headers
     .flatMap(({ key, value }) => {

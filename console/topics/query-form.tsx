@@ -1,4 +1,4 @@
-/** Asks which records to show: where, from when on, and with what in them. */
+/** Form that selects the records to show: the partition, the start position and the text filters. */
 import { useState } from 'preact/hooks';
 import { Field, textOf } from '../parts/field.js';
 import type { From } from './record-text.js';
@@ -12,11 +12,11 @@ export interface QueryText {
 }
 
 const POSITIONS: Readonly<Record<From, string>> = {
-  newest: 'the newest',
-  new: 'new ones, as they come',
-  beginning: 'the beginning',
-  offset: 'an offset',
-  time: 'a time',
+  newest: 'Most recent',
+  new: 'Live tail',
+  beginning: 'Earliest offset',
+  offset: 'Specific offset',
+  time: 'Timestamp',
 };
 
 interface QueryFormProps {
@@ -78,13 +78,13 @@ export function QueryForm({ asked, partitionCount, mayReadAll, onAsk }: QueryFor
           onInput={change('partition')}
         />
       </Field>
-      <Field label="Key has">
+      <Field label="Key contains">
         <input type="search" value={key} onInput={change('key')} />
       </Field>
-      <Field label="Value or header has">
+      <Field label="Value or header contains">
         <input type="search" value={text} onInput={change('text')} />
       </Field>
-      <button class="main">Read</button>
+      <button class="main">Search</button>
     </form>
   );
 }

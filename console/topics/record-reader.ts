@@ -1,45 +1,46 @@
 /**
- * Reads records of a topic in windows, forwards or from the end backwards, until enough are found.
+ * Reads a topic in windows of offsets, forwards or backwards from the end, until enough matching records are found.
  *
- * A search may have to look at many records: it stops after `SEEN_MAX`, says how far it came, and goes on when asked.
+ * A search may need to scan many records. It pauses after `SCAN_RECORDS_MAX` records, reports its progress and
+ * resumes on request.
  */
 import type { PartitionRef } from '../../src/client/types/types-base.js';
 import { inTurns } from '../../src/base/in-turns.js';
 import { call, fetchRecords, offsetAt } from '../api/call.js';
 import { byTime, type From, isWanted, type Located, type Wanted } from './record-text.js';
 
-/** Records of one partition that are asked for at once. */
+/** Maximum number of records fetched from one partition in one request. */
 const WINDOW_MAX = 500;
 
-/** Partitions that are asked at the same time. */
+/** Maximum number of partitions fetched concurrently. */
 const ASKED_AT_ONCE = 8;
 
-/** Records that are found before somebody asks for more. */
+/** Number of matching records after which a read stops until the user loads more. */
 const FOUND_AT_ONCE = 50;
 
-/** Records that a search looks at before somebody asks it to go on. */
+/** Number of scanned records after which a search pauses until the user resumes it. */
 const SEEN_MAX = 20_000;
 
-/** How long a partition is asked to wait for a new record. */
+/** Long-poll timeout for fetching new records when tailing a single partition. */
 const FOLLOW_WAIT_MS = 1_000;
 
 export interface Query extends Wanted {
   readonly topic: string;
   readonly partitions: readonly number[];
   readonly from: From;
-  /** An offset, or a time in milliseconds since the Unix epoch. */
+  /** Start position: an offset, or a timestamp in milliseconds since the Unix epoch, depending on `from`. */
   readonly at: number;
 }
 
 export interface Found {
   readonly records: readonly Located[];
-  /** Records looked at, in all. */
+  /** Total number of records scanned so far. */
   readonly seen: number;
-  /** Nothing is left. */
+  /** Whether all requested partitions have been read completely. */
   readonly isDone: boolean;
 }
 
-/** What is left to read of a partition: from `next` up to `end`, exclusive. */
+/** The unread offset range of a partition, from `next` (inclusive) to `end` (exclusive). */
 interface Stretch extends PartitionRef {
   next: number;
   end: number;
@@ -56,7 +57,10 @@ export class RecordReader {
     this.#signal = signal;
   }
 
-  /** The next records that are wanted. `onProgress` is told how many were looked at. @throws ApiError */
+  /**
+   * Returns the next page of matching records. `onProgress` receives the number of records scanned so far.
+   * @throws ApiError
+   */
   async read(onProgress: (seen: number) => void): Promise<Found> {
     this.#stretches ??= await this.#begin();
     const records: Located[] = [];
@@ -72,7 +76,11 @@ export class RecordReader {
     return { records: this.#inOrder(records), seen: this.#seen, isDone: this.#isDone() };
   }
 
-  /** What has come since the last call; waits for a moment where one partition is read. @throws ApiError */
+  /**
+   * Returns the matching records appended since the last call. It long-polls if the query covers a single
+   * partition.
+   * @throws ApiError
+   */
   async follow(): Promise<Located[]> {
     this.#stretches ??= await this.#begin();
     const maxWaitMs = this.#stretches.length === 1 ? FOLLOW_WAIT_MS : 0;
@@ -84,7 +92,10 @@ export class RecordReader {
     return this.#inOrder(found.flat());
   }
 
-  /** All partitions tell their ends in one answer; one without a leader is asked, and says why it does not. */
+  /**
+   * Resolves the offset range of each partition, using one `describeLogs` request. A partition that is missing from
+   * the response has no leader; it is queried individually so that its error is reported.
+   */
   async #begin(): Promise<Stretch[]> {
     const { topic, partitions } = this.#query;
     const logs = new Map((await call('describeLogs', topic)).map((log) => [log.partition, log]));
@@ -103,7 +114,10 @@ export class RecordReader {
     return from === 'offset' ? Math.min(end, Math.max(start, at)) : start;
   }
 
-  /** Reads a part of a stretch, at its end where the newest come first. */
+  /**
+   * Reads the next window of an offset range. The window is taken from the end of the range if the query reads the
+   * newest records first.
+   */
   async #window(stretch: Stretch, countMax: number): Promise<Located[]> {
     if (this.#query.from !== 'newest') {
       const { records, nextOffset } = await this.#fetch(stretch, stretch.next, countMax);
@@ -113,7 +127,7 @@ export class RecordReader {
     const { end } = stretch;
     const start = Math.max(stretch.next, end - countMax);
     const found: Located[] = [];
-    // Large records come in several answers.
+    // A window of large records may take several fetch requests.
     for (let offset = start; offset < end;) {
       const { records, nextOffset } = await this.#fetch(stretch, offset, end - offset);
       found.push(...records.filter(({ record }) => record.offset < end));

@@ -1,13 +1,16 @@
-/** What a record looks like, whether it is looked for, and the commands that read it and send it again. Pure. */
+/** Formats and filters records, and builds the CLI commands that fetch and resend them. */
 import type { Bytes, FetchedRecord } from '../api/call.js';
 import { commandLine, printfFormat } from '../base/shell.js';
 import { isoTime } from '../base/words.js';
 
-/** What of a record is looked for; an empty text is in every one. These are texts and never patterns or code. */
+/**
+ * Substring filters for records. An empty string matches every record. The values are literal text and are never
+ * interpreted as patterns or code.
+ */
 export interface Wanted {
-  /** In its key. */
+  /** Text that the key must contain. */
   readonly key: string;
-  /** In its value, or in a header. */
+  /** Text that the value or a header value must contain. */
   readonly text: string;
 }
 
@@ -20,25 +23,27 @@ function holds(bytes: Bytes | null | undefined, wanted: string): boolean {
   return wanted === '' || textOfBytes(bytes).toLowerCase().includes(wanted.toLowerCase());
 }
 
-/** The text, or hexadecimal digits where the bytes are none; empty for null. */
+/** Returns the text of UTF-8 data, the hexadecimal digits of binary data, or an empty string for null. */
 export function textOfBytes(bytes: Bytes | null | undefined): string {
   if (bytes === null || bytes === undefined) return '';
   return 'text' in bytes ? bytes.text : bytes.hex;
 }
 
-/** Whether all of a record can be typed: it has no other bytes than text, and nothing was cut off. */
+/**
+ * Returns whether a record can be edited as text: its key, value and headers are all UTF-8 and none was truncated.
+ */
 export function isText({ key, value, headers }: FetchedRecord): boolean {
   return [key, value, ...headers.map((header) => header.value)].every(
     (bytes) => bytes === null || bytes === undefined || ('text' in bytes && bytes.bytes === undefined),
   );
 }
 
-/** JSON with a line for each part of it; anything else as it is. */
+/** Pretty-prints a JSON object or array. Any other text is returned unchanged. */
 export function laidOut(text: string): string {
   if (!/^\s*[[{]/.test(text)) return text;
   try {
     const laid = JSON.stringify(JSON.parse(text), undefined, 2);
-    // Numbers beyond 2^53 would come back as others, and of equal names only the last.
+    // Keep the original text if parsing changed it, as happens with integers above 2^53 and with duplicate keys.
     return sameCharacters(text, laid) ? laid : text;
   } catch {
     return text;
@@ -55,7 +60,10 @@ export interface Located {
   readonly record: FetchedRecord;
 }
 
-/** By time, the oldest first; those of one partition in their order, whatever the clocks of their producers said. */
+/**
+ * Sorts records by timestamp, oldest first. Records of one partition stay in offset order even if their timestamps
+ * are out of order.
+ */
 export function byTime(records: readonly Located[]): Located[] {
   const latest = new Map<number, number>();
   return records
@@ -69,16 +77,19 @@ export function byTime(records: readonly Located[]): Located[] {
     .map(({ located }) => located);
 }
 
-/** Reads exactly this record. */
+/** Returns the CLI command that fetches exactly this record. */
 export function readCommand({ topic, partition, record }: Located): string {
   return commandLine('fetch', topic, partition, '--offset', record.offset, '--count', 1);
 }
 
-/** Between key and value; none of them is in a key that is text by right. */
+/** Candidate delimiters between key and value. The first one that does not occur in the key is used. */
 const DELIMITERS = ['\t', '|', '\u{1f}'] as const;
 const NAMES: Readonly<Record<string, string>> = { '\t': String.raw`\t`, '\u{1f}': String.raw`\x1f` };
 
-/** Sends the record again; undefined where `bellwether produce`, which reads lines, could not send the same. */
+/**
+ * Returns the CLI command that produces a copy of the record, or undefined if the line-based input of `bellwether
+ * produce` cannot represent the record.
+ */
 export function sendCommand({ topic, partition, record }: Located): string | undefined {
   const { key, value, headers } = record;
   const [keyText, valueText] = [lineText(key), lineText(value)];
@@ -91,7 +102,7 @@ export function sendCommand({ topic, partition, record }: Located): string | und
   if (keyText === undefined || valueText === undefined) return undefined;
   const hasKey = key !== null && key !== undefined;
   if (value === null || value === undefined) {
-    // Then an empty key would be null as well.
+    // `--null-empty` would also turn an empty key into null.
     if (hasKey && keyText === '') return undefined;
     flags.push('--null-empty');
   }
@@ -99,22 +110,24 @@ export function sendCommand({ topic, partition, record }: Located): string | und
   if (delimiter === undefined) return undefined;
   if (hasKey) flags.push('--key-delimiter', NAMES[delimiter] ?? delimiter);
   const line = hasKey ? `${keyText}${delimiter}${valueText}` : valueText;
-  // Of an empty input nothing is sent; a byte-order mark is left out.
+  // `bellwether produce` strips a leading byte order mark, so the copy would differ.
   if (line.startsWith('\u{feff}')) return undefined;
   return `printf ${printfFormat(`${line}\n`)} | ${commandLine('produce', topic, ...flags)}`;
 }
 
-/** What can stand on one line of input; undefined for anything else. */
+/**
+ * Returns the data as one line of input, or undefined if it is binary, truncated, or contains a line break or NUL.
+ */
 function lineText(bytes: Bytes | null | undefined): string | undefined {
   if (bytes === null || bytes === undefined) return '';
   if (!('text' in bytes) || bytes.bytes !== undefined || /[\n\r\0]/.test(bytes.text)) return undefined;
   return bytes.text;
 }
 
-/** Where a view of records begins. */
+/** Start position of the record browser. */
 export type From = 'newest' | 'new' | 'beginning' | 'offset' | 'time';
 
-/** Reads what the view shows, without its filters. */
+/** Returns the `bellwether consume` command that reads the same records as the view, without its text filters. */
 export function viewCommand(topic: string, partition: string, from: From, at: string): string {
   const offset = { newest: '-50', new: 'end', beginning: 'beginning', offset: at, time: `@${isoTime(at)}` }[
     from

@@ -1,4 +1,4 @@
-/** One record: a line, and all of it when it is opened. */
+/** Renders one record as a summary line that expands to show the key, headers and value. */
 import { useState } from 'preact/hooks';
 import type { Bytes } from '../api/call.js';
 import { CopyButton } from '../parts/command.js';
@@ -7,7 +7,7 @@ import { visibleLine } from '../base/visible-text.js';
 import { count, dateTime, size } from '../base/words.js';
 import { isText, laidOut, type Located, readCommand, sendCommand, textOfBytes } from './record-text.js';
 
-/** Characters of a value on its line. */
+/** Maximum number of characters of a key or value on the summary line. */
 const PREVIEW_MAX = 300;
 
 interface RecordViewProps {
@@ -69,8 +69,8 @@ function OpenRecord({ located, onSendAgain }: RecordViewProps) {
         <Part name="Value" bytes={record.value} />
       </dl>
       <p class="buttons">
-        <CopyButton label="Copy the command that reads it" text={readCommand(located)} />
-        {again !== undefined && <CopyButton label="Copy the command that sends it again" text={again} />}
+        <CopyButton label="Copy fetch command" text={readCommand(located)} />
+        {again !== undefined && <CopyButton label="Copy produce command" text={again} />}
         {mayManage && isText(record) && (
           <button
             type="button"
@@ -79,11 +79,11 @@ function OpenRecord({ located, onSendAgain }: RecordViewProps) {
               onSendAgain(located);
             }}
           >
-            Edit and send again
+            Edit and resend
           </button>
         )}
         <a download href={`/console/api/download?${download.toString()}`}>
-          Download the value
+          Download value
         </a>
       </p>
     </div>
@@ -109,7 +109,7 @@ function Whole({ bytes }: { readonly bytes: Bytes | null | undefined }) {
     <>
       <pre class={'hex' in bytes ? 'hex' : undefined}>{laidOut(text)}</pre>
       {bytes.bytes !== undefined && (
-        <p class="soft">The beginning of {size(bytes.bytes)}. Download the value to see all of it.</p>
+        <p class="soft">Truncated from {size(bytes.bytes)}. Download the value to see it in full.</p>
       )}
     </>
   );

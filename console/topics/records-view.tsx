@@ -1,4 +1,4 @@
-/** The records of a topic: browsed, followed as they come, and searched by key, time and text. */
+/** The record browser of a topic. It supports paging, live tailing, and searching by key, timestamp and text. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { TopicDescription } from '../../src/client/types/types-topic-config.js';
 import { ApiError } from '../api/call.js';
@@ -12,13 +12,13 @@ import { type From, type Located, viewCommand } from './record-text.js';
 import { RecordView } from './record-view.js';
 import { SendForm } from './send-form.js';
 
-/** Partitions that are read at the same time; of a topic with more, one is chosen. */
+/** Maximum number of partitions read together. For a larger topic, the user must select one partition. */
 const PARTITIONS_MAX = 64;
 
-/** Records that the page keeps while it follows a topic: the oldest go. */
+/** Maximum number of records retained during a live tail. The oldest are dropped first. */
 const FOLLOWED_MAX = 500;
 
-/** From one look at many partitions to the next. */
+/** Delay between polls during a live tail. */
 const FOLLOW_EVERY_MS = 500;
 
 export function RecordsView({ topic: { topic, partitions } }: { readonly topic: TopicDescription }) {
@@ -91,7 +91,7 @@ function Records({ query, onSendAgain }: RecordsProps) {
   return (
     <section aria-label="Records" aria-busy={isReading}>
       {error !== undefined && <Refusal error={error} />}
-      {isFollowing && <p class="following">Waiting for new records; the newest is on top.</p>}
+      {isFollowing && <p class="following">Waiting for new records. The newest are shown first.</p>}
       {records.length > 0 && (
         <p class="record-heads" aria-hidden="true">
           <span>Time</span>
@@ -112,11 +112,11 @@ function Records({ query, onSendAgain }: RecordsProps) {
       {isReading && !isFollowing && <Loading />}
       {!isFollowing && error === undefined && (
         <p class="cut">
-          {isReading && seen > 0 && `Looked at ${counted(seen, 'record')} so far.`}
+          {isReading && seen > 0 && `Scanned ${counted(seen, 'record')} so far.`}
           {!isReading && summaryOf(records.length, seen, isDone)}{' '}
           {!isReading && !isDone && (
             <button type="button" class="plain" onClick={readOn}>
-              Read on
+              Load more
             </button>
           )}
         </p>
@@ -126,13 +126,13 @@ function Records({ query, onSendAgain }: RecordsProps) {
 }
 
 function summaryOf(found: number, seen: number, isDone: boolean): string {
-  if (seen === 0) return 'There are no records here.';
+  if (seen === 0) return 'No records found.';
   const looked =
-    found === seen ? counted(found, 'record') : `${count(found)} found in ${counted(seen, 'record')}`;
-  return isDone ? `${looked}; there are no more.` : `${looked} so far.`;
+    found === seen ? counted(found, 'record') : `${count(found)} of ${counted(seen, 'record')} matched`;
+  return isDone ? `${looked}. No more records.` : `${looked} so far.`;
 }
 
-/** Reads what `query` asks for, and nothing any more once the view is left. */
+/** Reads the records that match `query`, and aborts the read when the component unmounts. */
 function useRecords(query: Query): { readonly shown: Shown; readonly readOn: () => void } {
   const [shown, setShown] = useState(NOTHING);
   const reading = useMemo(() => {

@@ -1,4 +1,7 @@
-/** Appends a record: to the partition of its key, as other producers do, or to one that is named. */
+/**
+ * Form that produces a record, either to an explicit partition or to the one that the default partitioner selects
+ * for its key.
+ */
 import { useState } from 'preact/hooks';
 import { partitionForKey } from '../../src/records/murmur2.js';
 import { type Bytes, produceRecord } from '../api/call.js';
@@ -14,7 +17,7 @@ import type { Located } from './record-text.js';
 interface SendFormProps {
   readonly topic: string;
   readonly partitionCount: number;
-  /** A record to begin with. */
+  /** Record whose key, value and headers prefill the form. */
   readonly like: Located | undefined;
 }
 
@@ -35,17 +38,17 @@ export function SendForm({ topic, partitionCount, like }: SendFormProps) {
   if (!mayManage) return null;
   return (
     <details class="form" open={like !== undefined}>
-      <summary>Send a record</summary>
+      <summary>Produce a record</summary>
       <form
         onSubmit={(event) => {
           event.preventDefault();
           void send.run();
         }}
       >
-        <Field label="Key" hint="Empty: none">
+        <Field label="Key" hint="Leave empty for a null key">
           <input value={key} onInput={into(setKey)} />
         </Field>
-        <Field label="Partition" hint="Empty: by key">
+        <Field label="Partition" hint="Leave empty to partition by key">
           <input
             type="number"
             min={0}
@@ -57,17 +60,17 @@ export function SendForm({ topic, partitionCount, like }: SendFormProps) {
         <Field label="Value" wide>
           <textarea rows={5} value={value} onInput={into(setValue)} />
         </Field>
-        <Field label="Headers" hint="NAME=VALUE, each on a line" wide>
+        <Field label="Headers" hint="One NAME=VALUE pair per line" wide>
           <textarea rows={2} value={headers} onInput={into(setHeaders)} />
         </Field>
         <button class="main" disabled={send.busy}>
-          Send
+          Produce
         </button>
       </form>
       {send.error && <Refusal error={send.error} change />}
       {send.result && (
         <p role="status">
-          Appended at{' '}
+          Appended to{' '}
           <a
             href={addressOf(['topics', topic, 'records'], {
               partition: String(send.result.partition),
@@ -75,7 +78,7 @@ export function SendForm({ topic, partitionCount, like }: SendFormProps) {
               at: String(send.result.baseOffset),
             })}
           >
-            {send.result.partition} · {count(send.result.baseOffset)}
+            partition {send.result.partition} at offset {count(send.result.baseOffset)}
           </a>
           .
         </p>
@@ -84,7 +87,7 @@ export function SendForm({ topic, partitionCount, like }: SendFormProps) {
   );
 }
 
-/** Without a key any will do. */
+/** Returns the partition for a key, or a random partition if the key is empty. */
 function partitionOf(key: string, partitionCount: number): number {
   if (key === '') return Math.floor(Math.random() * partitionCount);
   return partitionForKey(new TextEncoder().encode(key), partitionCount);

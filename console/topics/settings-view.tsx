@@ -1,4 +1,4 @@
-/** The settings of a topic, to be changed one by one; and the end of a topic. */
+/** The Settings tab of a topic: it edits topic configs and deletes the topic. */
 import { useState } from 'preact/hooks';
 import {
   TOPIC_CONFIG_NAMES,
@@ -26,14 +26,14 @@ export function SettingsView({ topic: { topic, config }, onChanged }: SettingsVi
   const { mayManage } = useSession();
   const [edited, setEdited] = useState<string | undefined>();
   const columns: readonly Column<TopicConfigEntry>[] = [
-    { head: 'Setting', cell: ({ name }) => <code>{name}</code> },
+    { head: 'Config', cell: ({ name }) => <code>{name}</code> },
     { head: 'Value', cell: (entry) => <span title={count(entry.value)}>{valueText(entry)}</span> },
     {
-      head: 'Set',
-      cell: ({ source }) => (source === 'TOPIC' ? 'for this topic' : <span class="soft">default</span>),
+      head: 'Source',
+      cell: ({ source }) => (source === 'TOPIC' ? 'topic override' : <span class="soft">default</span>),
     },
     {
-      head: 'Change',
+      head: 'Actions',
       kind: 'actions',
       cell: (entry) => (
         <Change
@@ -50,11 +50,11 @@ export function SettingsView({ topic: { topic, config }, onChanged }: SettingsVi
   return (
     <>
       <Table
-        label={`Settings of ${topic}`}
+        label={`Configuration of ${topic}`}
         columns={mayManage ? columns : columns.slice(0, -1)}
         rows={config}
         keyOf={({ name }) => name}
-        empty="This topic has no settings."
+        empty="This topic has no configs."
       />
       {mayManage && <DeleteTopic topic={topic} />}
       <Command line={commandLine('topic', 'describe', topic)} />
@@ -62,7 +62,7 @@ export function SettingsView({ topic: { topic, config }, onChanged }: SettingsVi
   );
 }
 
-/** Settings that are a choice, in Kafka's words. */
+/** Kafka's names for the values of enumerated topic configs, indexed by numeric value. */
 const CHOICES: Readonly<Partial<Record<string, readonly string[]>>> = {
   cleanup_policy: ['delete', 'compact', 'compact, delete'],
   message_timestamp_type: ['CreateTime', 'LogAppendTime'],
@@ -71,7 +71,7 @@ const CHOICES: Readonly<Partial<Record<string, readonly string[]>>> = {
 function valueText({ name, value, unit }: TopicConfigEntry): string {
   const chosen = CHOICES[name]?.[value];
   if (chosen !== undefined) return chosen;
-  if (value < 0) return 'no limit';
+  if (value < 0) return 'unlimited';
   if (unit === 'bytes') return size(value);
   return unit === 'ms' ? duration(value) : count(value);
 }
@@ -102,7 +102,7 @@ function Change({ topic, entry: { name, value, source, unit }, isOpen, onOpen, o
           onOpen(true);
         }}
       >
-        Change
+        Edit
       </button>
     );
   }
@@ -118,11 +118,11 @@ function Change({ topic, entry: { name, value, source, unit }, isOpen, onOpen, o
         <input required type="number" value={text} onInput={into(setText)} />
       </Field>
       <button class="main" disabled={alter.busy}>
-        Set
+        Save
       </button>
       {source === 'TOPIC' && (
         <button type="button" disabled={alter.busy} onClick={() => void alter.run({ reset: [name] })}>
-          Back to default
+          Reset to default
         </button>
       )}
       <button
@@ -154,7 +154,9 @@ function isKnown(name: string): name is TopicConfigName {
   return (TOPIC_CONFIG_NAMES as readonly string[]).includes(name);
 }
 
-/** There is no way back, so the name has to be typed. */
+/**
+ * Renders the form that deletes a topic. Deletion is irreversible, so the user must type the topic name to confirm.
+ */
 function DeleteTopic({ topic }: { readonly topic: string }) {
   const [typed, setTyped] = useState('');
   const remove = useAction(async () => {
@@ -171,13 +173,13 @@ function DeleteTopic({ topic }: { readonly topic: string }) {
         }}
       >
         <Field
-          label={`Type “${topic}” to delete it`}
-          hint="All of its records are lost. There is no way back."
+          label={`Type “${topic}” to confirm`}
+          hint="All records in the topic will be deleted. This cannot be undone."
         >
           <input autocomplete="off" value={typed} onInput={into(setTyped)} />
         </Field>
         <button class="danger" disabled={typed !== topic || remove.busy}>
-          Delete for ever
+          Delete permanently
         </button>
       </form>
       {remove.error && <Refusal error={remove.error} change />}

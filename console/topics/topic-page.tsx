@@ -1,4 +1,4 @@
-/** One topic: its partitions, its records, its settings. */
+/** The page of one topic, with tabs for its partitions, records and settings. */
 import type { PartitionInfo } from '../../src/client/types/types-base.js';
 import type { LogSummary } from '../../src/client/types/types-cluster.js';
 import type { TopicDescription } from '../../src/client/types/types-topic-config.js';
@@ -68,7 +68,7 @@ function PartitionsView({ topic: { topic, partitions } }: { readonly topic: Topi
         {counted(partitions.length, 'partition')}
         {records !== undefined &&
           bytes !== undefined &&
-          `, ${counted(records, 'record')}, ${size(bytes)} on each replica`}
+          `, ${counted(records, 'record')}, ${size(bytes)} before replication`}
       </p>
       <Table
         label={`Partitions of ${topic}`}
@@ -119,19 +119,19 @@ function partitionColumns(topic: string, brokers: readonly string[]): readonly C
       cell: ({ log }) => (log === undefined ? '–' : size(log.bytes)),
     },
     {
-      head: 'More',
+      head: 'Actions',
       kind: 'actions',
       cell: ({ partition }) => (
         <>
           <a href={addressOf(['topics', topic, 'records'], { partition: String(partition) })}>Records</a>{' '}
-          <a href={addressOf([], { topic, partition: String(partition) })}>Why this leader?</a>
+          <a href={addressOf([], { topic, partition: String(partition) })}>Explain leader</a>
         </>
       ),
     },
   ];
 }
 
-/** Each replica, and what is wrong with it. */
+/** Lists a partition's replicas and marks those that are offline or out of sync. */
 function Replicas({
   partition,
   brokers,
@@ -145,8 +145,10 @@ function Replicas({
       {replicas.map((id) => (
         <span key={id}>
           <BrokerName id={id} brokers={brokers} />
-          {offlineReplicas.includes(id) && <em class="bad"> down</em>}
-          {!offlineReplicas.includes(id) && !inSyncReplicas.includes(id) && <em class="warn"> behind</em>}
+          {offlineReplicas.includes(id) && <em class="bad"> offline</em>}
+          {!offlineReplicas.includes(id) && !inSyncReplicas.includes(id) && (
+            <em class="warn"> out of sync</em>
+          )}
         </span>
       ))}
     </span>

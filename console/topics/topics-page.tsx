@@ -1,4 +1,4 @@
-/** All topics, and a form for a new one. */
+/** The Topics page: the list of topics and a form that creates one. */
 import { useState } from 'preact/hooks';
 import type { TopicSummary } from '../../src/client/types/types.js';
 import { call } from '../api/call.js';
@@ -47,13 +47,13 @@ function TopicTable({ topics }: { readonly topics: readonly TopicSummary[] }) {
       cell: ({ partitionCount }) => count(partitionCount),
     },
     {
-      head: 'Replicas of each',
+      head: 'Replication factor',
       kind: 'number',
       by: ({ replicationFactor }) => replicationFactor,
       cell: ({ replicationFactor }) => replicationFactor,
     },
     {
-      head: 'Without a leader',
+      head: 'Leaderless partitions',
       kind: 'number',
       by: ({ topic }) => leaderless.get(topic) ?? 0,
       cell: ({ topic }) => <Leaderless partitions={leaderless.get(topic) ?? 0} />,
@@ -65,13 +65,13 @@ function TopicTable({ topics }: { readonly topics: readonly TopicSummary[] }) {
   ];
   return (
     <>
-      {topics.length > 0 && <Finder label="Find a topic" />}
+      {topics.length > 0 && <Finder label="Filter topics" />}
       <Table
         label="Topics"
         columns={columns}
         rows={found}
         keyOf={({ topic }) => topic}
-        empty={topics.length === 0 ? 'There is no topic yet.' : 'No topic has this in its name.'}
+        empty={topics.length === 0 ? 'No topics yet.' : 'No topics match the filter.'}
       />
     </>
   );
@@ -97,7 +97,7 @@ function NewTopic() {
           void create.run();
         }}
       >
-        <Field label="Name" hint="Letters, digits, points, underscores and hyphens">
+        <Field label="Name" hint="Letters, digits, periods, underscores and hyphens">
           <input required maxLength={249} pattern="[a-zA-Z0-9._\-]+" value={name} onInput={into(setName)} />
         </Field>
         <Field label="Partitions">

@@ -1,4 +1,4 @@
-/** What a user may do; an administrator gives and takes it. */
+/** Lists a user's permissions and lets an administrator grant and revoke them. */
 import { useState } from 'preact/hooks';
 import type { Grant, Right } from '../../src/client/types/types-users.js';
 import { call } from '../api/call.js';
@@ -7,14 +7,14 @@ import { Refusal } from '../parts/notices.js';
 import { useAction } from '../base/polling.js';
 import { useSession } from '../base/session.js';
 
-/** Each right in words, with what it is a right to. */
+/** Display label of each permission, including the resource type that it applies to. */
 const RIGHTS: Readonly<Record<Exclude<Right, 'unknown'>, string>> = {
-  read: 'read topics',
-  write: 'write topics',
-  manage: 'manage, read and write topics',
-  use: 'use consumer groups',
-  monitor: 'see everything but records',
-  admin: 'do everything',
+  read: 'Read topics',
+  write: 'Write to topics',
+  manage: 'Manage, read and write to topics',
+  use: 'Use consumer groups',
+  monitor: 'Monitor the cluster (no access to records)',
+  admin: 'Administer the cluster (all permissions)',
 };
 
 interface GrantsProps {
@@ -31,8 +31,8 @@ export function Grants({ user, grants, onChanged }: GrantsProps) {
   });
   return (
     <>
-      <ul class="chips" aria-label={`Rights of ${user}`}>
-        {grants.length === 0 && <li class="soft">no rights</li>}
+      <ul class="chips" aria-label={`Permissions of ${user}`}>
+        {grants.length === 0 && <li class="soft">no permissions</li>}
         {grants.map((grant) => (
           <li key={textOfGrant(grant)}>
             <strong>{grant.right}</strong> {grant.name}
@@ -40,7 +40,7 @@ export function Grants({ user, grants, onChanged }: GrantsProps) {
               <button
                 type="button"
                 class="plain"
-                aria-label={`Take away: ${textOfGrant(grant)}`}
+                aria-label={`Revoke ${textOfGrant(grant)}`}
                 disabled={take.busy}
                 onClick={() => void take.run(grant)}
               >
@@ -70,14 +70,14 @@ function GiveRight({ user, onChanged }: Omit<GrantsProps, 'grants'>) {
   });
   return (
     <details class="form">
-      <summary>Give a right</summary>
+      <summary>Grant a permission</summary>
       <form
         onSubmit={(event) => {
           event.preventDefault();
           void give.run();
         }}
       >
-        <Field label="May">
+        <Field label="Permission">
           <select
             value={right}
             onChange={(event) => {
@@ -92,12 +92,12 @@ function GiveRight({ user, onChanged }: Omit<GrantsProps, 'grants'>) {
           </select>
         </Field>
         {needsName && (
-          <Field label="Named" hint="A name, or PREFIX* for all that begin so">
+          <Field label="Topic or group" hint="An exact name, or PREFIX* to match all names with that prefix">
             <input required value={name} onInput={into(setName)} />
           </Field>
         )}
         <button class="main" disabled={give.busy}>
-          Give
+          Grant
         </button>
       </form>
       {give.error && <Refusal error={give.error} change />}

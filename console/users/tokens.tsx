@@ -1,4 +1,4 @@
-/** The tokens of a user. A new one is shown once, and never again. */
+/** Lists, creates and revokes a user's tokens. A token's secret is shown only once, when it is created. */
 import type { UserDescription } from '../../src/client/types/types-users.js';
 import { call } from '../api/call.js';
 import { CopyButton } from '../parts/command.js';
@@ -31,12 +31,12 @@ export function Tokens({ user, tokens, onChanged }: TokensProps) {
         {tokens.length === 0 && <li class="soft">no tokens</li>}
         {tokens.map(({ id, createdMs }) => (
           <li key={id}>
-            token <code>{id}</code> <span class="soft">of {dateTime(createdMs).slice(0, 16)}</span>
+            token <code>{id}</code> <span class="soft">created {dateTime(createdMs).slice(0, 16)}</span>
             {mayManage && (
               <button
                 type="button"
                 class="plain"
-                aria-label={`End the token ${id}`}
+                aria-label={`Revoke token ${id}`}
                 disabled={end.busy}
                 onClick={() => void end.run(id)}
               >
@@ -48,7 +48,7 @@ export function Tokens({ user, tokens, onChanged }: TokensProps) {
       </ul>
       {create.result && (
         <Notice>
-          <p>Copy this token now: nobody can see it again.</p>
+          <p>Copy this token now. It cannot be shown again.</p>
           <p>
             <code class="secret">{create.result.token}</code> <CopyButton text={create.result.token} />
           </p>

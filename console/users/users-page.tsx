@@ -1,4 +1,4 @@
-/** Users, what each may do, and their tokens. */
+/** The Users page: users with their permissions, tokens and quotas. */
 import { useState } from 'preact/hooks';
 import type { UserDescription } from '../../src/client/types/types-users.js';
 import { call } from '../api/call.js';
@@ -17,20 +17,20 @@ export function UsersPage() {
   const answer = usePolled(() => call('listUsers'), 'users');
   return (
     <>
-      <h1>Users and rights</h1>
+      <h1>Users and permissions</h1>
       <Loaded answer={answer}>
         {({ users, rightsHold }) => (
           <>
             {!rightsHold && (
               <Notice>
                 <p>
-                  <strong>Everybody may do everything.</strong> Rights hold once all brokers are started with{' '}
-                  <code>--admins NAME</code>.
+                  <strong>Authorization is disabled, so all clients have full access.</strong> To enable it,
+                  start all brokers with <code>--admins NAME</code>.
                 </p>
               </Notice>
             )}
             {users.length === 0 ? (
-              <p class="empty">There is no user yet.</p>
+              <p class="empty">No users yet.</p>
             ) : (
               <ul class="users">
                 {users.map((user) => (
@@ -56,7 +56,7 @@ function User({ user: { user, grants, tokens, bytesPerSecond }, onChanged }: Use
   return (
     <li class="user">
       <h2>{user}</h2>
-      {bytesPerSecond > 0 && <p class="soft">At most {size(bytesPerSecond)} a second at each broker</p>}
+      {bytesPerSecond > 0 && <p class="soft">Quota: {size(bytesPerSecond)} per second per broker</p>}
       <Grants {...{ user, grants, onChanged }} />
       <Tokens {...{ user, tokens, onChanged }} />
       <RemoveUser {...{ user, onChanged }} />
@@ -89,7 +89,7 @@ function RemoveUser({ user, onChanged }: { readonly user: string; readonly onCha
   return (
     <p class="buttons">
       <button type="button" class="danger" disabled={remove.busy} onClick={() => void remove.run()}>
-        Remove {user} with all tokens and rights
+        Remove {user} and revoke all tokens and permissions
       </button>
       <button
         type="button"
@@ -120,7 +120,10 @@ function NewUser({ onChanged }: { readonly onChanged: () => void }) {
           void add.run();
         }}
       >
-        <Field label="Name" hint="As its certificate names it; “anonymous” is whoever shows nothing">
+        <Field
+          label="Name"
+          hint="For certificate authentication, use the name in the certificate. Unauthenticated clients are the user “anonymous”."
+        >
           <input required maxLength={249} value={name} onInput={into(setName)} />
         </Field>
         <button class="main" disabled={add.busy}>

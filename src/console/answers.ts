@@ -1,4 +1,4 @@
-/** Answers as JSON, errors among them. */
+/** Builds the JSON responses of the console API, including error responses. */
 
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { GRPC_CODE } from '../errors/error-table.js';
@@ -6,7 +6,7 @@ import type { Answer } from '../http/http-server.js';
 
 const JSON_TYPE = 'application/json; charset=utf-8';
 
-/** As google.rpc.Code maps them to HTTP; 500 for the others. */
+/** HTTP status for each gRPC status code, as defined by google.rpc.Code. All other codes map to 500. */
 const STATUS: Readonly<Record<number, number>> = {
   [GRPC_CODE.INVALID_ARGUMENT]: 400,
   [GRPC_CODE.FAILED_PRECONDITION]: 400,
@@ -25,22 +25,28 @@ export function answerJson(document: object, headers: Readonly<Record<string, st
   return { status: 200, type: JSON_TYPE, headers, body: JSON.stringify(document) };
 }
 
-/** What went wrong; without details for a defect, which is given to `onDefect`. */
+/**
+ * Converts an error to a JSON response. An unexpected error is passed to `onInternalError` and reported to the
+ * client as INTERNAL, without details.
+ */
 export function answerError(error: unknown, onDefect: (error: unknown) => void): Answer {
   if (!(error instanceof BellwetherError)) onDefect(error);
   const told =
     error instanceof BellwetherError
       ? explained(error)
-      : new BellwetherError('INTERNAL', 'the broker met a defect; its log has the details');
+      : new BellwetherError('INTERNAL', 'internal broker error: see the broker log for details');
   const { reason, message, outcome, row } = told;
   const body = JSON.stringify({ error: { reason, message, outcome } });
   return { status: STATUS[row.code] ?? 500, type: JSON_TYPE, body };
 }
 
-/** Brokers of the first release answer no console: it asks them where only brokers ask. */
+/**
+ * Replaces a gRPC UNIMPLEMENTED error with upgrade advice. The console calls the client API on the peer listener,
+ * and brokers of the first release do not serve it there.
+ */
 function explained(error: BellwetherError): BellwetherError {
   if (error.metadata['grpc_code'] !== String(GRPC_CODE.UNIMPLEMENTED)) return error;
   const message =
-    'a broker that was asked runs an older release, which answers no console: upgrade it, or use the command line';
+    'the request reached a broker on an older release that does not support the console: upgrade that broker or use the CLI';
   return new BellwetherError(error.reason, message, { cause: error });
 }

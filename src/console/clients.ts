@@ -1,18 +1,27 @@
-/** Clients of the SDK, one for each user who looks: made when one is needed, closed when nobody looks any more. */
+/** Pool of SDK clients, one per console user. A client is created on demand and closed when it has been idle. */
 
 import type { BellwetherClient } from '../client/index.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 
-/** Users who look at the same time. */
+/** Maximum number of concurrent console users. */
 const CLIENTS_MAX = 16;
-/** Requests and streams of all of them. Fewer than the listener has connections: probes must get through. */
+/**
+ * Maximum number of concurrent requests and event streams across all users. It is below the HTTP listener's
+ * connection limit, so that health probes can still connect.
+ */
 const USES_MAX = 64;
-/** Streams alone, one for each open page: what the pages ask besides must get through. */
+/**
+ * Maximum number of event streams, one per open page. It is below `USES_MAX`, so that open pages can still send
+ * requests.
+ */
 const STREAMS_MAX = 40;
-/** How long a client stays that nobody uses: an open page does more often. */
+/** Time after which an unused client is closed. An open page polls more often than this. */
 const IDLE_MS_MAX = 10_000;
 
-/** By what a user is shown to the brokers; by nothing, it is nobody. */
+/**
+ * Credentials that the console presents to brokers on behalf of a user. If both fields are absent, the user is
+ * anonymous.
+ */
 export interface ShownUser {
   readonly user?: string;
   readonly token?: string;
@@ -20,7 +29,7 @@ export interface ShownUser {
 
 export interface HeldClient {
   readonly client: BellwetherClient;
-  /** To be called once it is not needed any more. */
+  /** Returns the client to the pool. The caller must call it when it has finished with the client. */
   readonly release: () => void;
 }
 
@@ -33,7 +42,7 @@ interface Opened {
 export class Clients {
   readonly #open: (shown: ShownUser) => BellwetherClient;
   readonly #idleMsMax: number;
-  /** Those that were used last come last. */
+  /** Open clients, keyed by credentials, least recently used first. */
   readonly #clients = new Map<string, Opened>();
   #uses = 0;
   #streams = 0;
@@ -47,11 +56,14 @@ export class Clients {
     return this.#clients.size;
   }
 
-  /** @throws BellwetherError TOO_MANY_STREAMS */
+  /**
+   * Acquires the user's client for one request or event stream, creating the client if necessary.
+   * @throws BellwetherError TOO_MANY_STREAMS if the limit on users, requests or streams has been reached.
+   */
   hold({ user, token }: ShownUser, use: 'request' | 'stream' = 'request'): HeldClient {
     const streams = use === 'stream' ? 1 : 0;
-    if (this.#streams + streams > STREAMS_MAX) throw tooMany(`${String(STREAMS_MAX)} open pages at a time`);
-    if (this.#uses >= USES_MAX) throw tooMany(`${String(USES_MAX)} requests at a time`);
+    if (this.#streams + streams > STREAMS_MAX) throw tooMany(`${String(STREAMS_MAX)} open pages`);
+    if (this.#uses >= USES_MAX) throw tooMany(`${String(USES_MAX)} concurrent requests`);
     const shown = { ...(user !== undefined && { user }), ...(token !== undefined && { token }) };
     const key = JSON.stringify(shown);
     const opened = this.#clients.get(key) ?? this.#make(shown);
@@ -80,7 +92,7 @@ export class Clients {
   #make(shown: ShownUser): Opened {
     if (this.#clients.size >= CLIENTS_MAX) {
       const unused = [...this.#clients].find(([, { uses }]) => uses === 0);
-      if (unused === undefined) throw tooMany(`${String(CLIENTS_MAX)} users at a time`);
+      if (unused === undefined) throw tooMany(`${String(CLIENTS_MAX)} concurrent users`);
       this.#drop(unused[0]);
     }
     return { client: this.#open(shown), uses: 0, idle: undefined };
@@ -95,6 +107,6 @@ export class Clients {
 }
 
 function tooMany(bound: string): BellwetherError {
-  const message = `the console of this broker serves ${bound}: try again, or look at that of another broker`;
+  const message = `this broker's console has reached its limit of ${bound}: retry later or use the console of another broker`;
   return new BellwetherError('TOO_MANY_STREAMS', message);
 }

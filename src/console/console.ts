@@ -1,4 +1,7 @@
-/** The console: a page, and the SDK behind it. A page calls `POST /console/api/METHOD` with the arguments as a JSON array. */
+/**
+ * HTTP handler of the web console. It serves the static page and exposes SDK methods as `POST /console/api/METHOD`,
+ * with the arguments in a JSON array.
+ */
 
 import type { BellwetherClient } from '../client/index.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
@@ -15,18 +18,21 @@ import { shownToken, tokenCookie } from './token-cookie.js';
 
 const API = '/console/api/';
 
-/** Of the arguments of a call: a record batch of the largest size, in hexadecimal. */
+/** Maximum request body size of an API call. It fits a record batch of the maximum size, encoded in hexadecimal. */
 const BODY_BYTES_MAX = 2_500_000;
-/** The same of a login, which anybody may try. */
+/** Maximum request body size of a login. It is small because unauthenticated clients can send this request. */
 const LOGIN_BYTES_MAX = 1_024;
 
-/** How old the map may be that several pages of a user are shown: with thousands of partitions it takes a while to make. */
+/**
+ * Time for which a cluster map is cached and shared among one user's open pages. Building a map is expensive with
+ * thousands of partitions.
+ */
 const MAP_AGE_MS_MAX = 50;
 
 export interface Visitor {
-  /** Undefined for nobody. */
+  /** Name of the authenticated user, or undefined for an unauthenticated visitor. */
   readonly user: string | undefined;
-  /** Whether it gets anything here but the page. */
+  /** Whether the visitor may access cluster data. Other visitors can only load the page and log in. */
   readonly isAdmitted: boolean;
 }
 
@@ -34,13 +40,13 @@ export interface ConsoleOptions {
   readonly broker: string;
   readonly version: string;
   readonly mayManage: boolean;
-  /** Names by which it may be called, besides IP addresses. */
+  /** Host names that are accepted in the Host header. IP addresses are always accepted. */
   readonly hosts: ReadonlySet<string>;
   readonly identify: (caller: HttpCaller) => Visitor;
   readonly map: (caller: HttpCaller) => Promise<ClusterMap>;
-  /** Where clients reach the broker that others reach at an address. */
+  /** Maps a broker's peer address to its advertised client address. */
   readonly clientAddress: (peerAddress: string) => string;
-  /** Makes a client that calls for a user. */
+  /** Creates an SDK client that sends requests on behalf of a user. */
   readonly connect: (shown: ShownUser) => BellwetherClient;
   readonly onDefect: (error: unknown) => void;
 }
@@ -48,7 +54,7 @@ export interface ConsoleOptions {
 export class Console implements Pick<Site, 'answer'> {
   readonly #options: ConsoleOptions;
   readonly #clients: Clients;
-  /** The last one that was made for a stream. */
+  /** The cluster map most recently built for an event stream. */
   #map: { readonly of: string; readonly atMs: number; readonly made: Promise<ClusterMap> } | undefined;
 
   constructor(options: ConsoleOptions) {
@@ -66,13 +72,13 @@ export class Console implements Pick<Site, 'answer'> {
       return answerError(error, this.#options.onDefect);
     }
     if (!['GET', 'HEAD'].includes(request.method)) {
-      return { status: 405, body: 'only GET and HEAD are served here\n' };
+      return { status: 405, body: 'method not allowed: use GET or HEAD\n' };
     }
     if (!path.startsWith('/console/')) return { status: 302, headers: { location: '/console/' }, body: '' };
     return pageAnswer(request);
   }
 
-  /** Ends what is under way. */
+  /** Closes all SDK clients, which aborts their in-flight requests. */
   close(): void {
     this.#clients.close();
   }
@@ -81,7 +87,7 @@ export class Console implements Pick<Site, 'answer'> {
     checkSender(request);
     const caller = { ...request.caller, ...shownToken(request) };
     const visitor = this.#options.identify(caller);
-    /** Unknown callers share one client, whatever they show. */
+    /** All unauthenticated callers share one anonymous client, even if they present an invalid token. */
     const shown = visitor.user === undefined ? {} : caller;
     if (request.method === 'POST') return this.#answerPost(request, name, shown, visitor);
     if (request.method !== 'GET') throw notFound(request);
@@ -110,7 +116,7 @@ export class Console implements Pick<Site, 'answer'> {
     const [token] = await argumentsOf(request, LOGIN_BYTES_MAX);
     const visitor = typeof token === 'string' && this.#options.identify({ ...request.caller, token });
     if (visitor === false || visitor.user === undefined) {
-      throw new BellwetherError('UNAUTHENTICATED', 'the token is not known: it is wrong, or was revoked');
+      throw new BellwetherError('UNAUTHENTICATED', 'the token is invalid or has been revoked');
     }
     return answerJson({ result: this.#session(visitor) }, tokenCookie(request, token));
   }
@@ -124,7 +130,7 @@ export class Console implements Pick<Site, 'answer'> {
     const { client, release } = this.#clients.hold(shown, 'stream');
     if (signal.aborted) release();
     else signal.addEventListener('abort', release, { once: true });
-    // After a break a browser says by itself how far it had come.
+    // When a browser reconnects, it sends the ID of the last event it received in the Last-Event-ID header.
     const after = headers['last-event-id'] ?? query.get('after') ?? undefined;
     const afterSequence = after === undefined ? undefined : Number(after);
     const map = (): Promise<ClusterMap> => this.#mapOf(caller, shown);
@@ -158,11 +164,14 @@ async function argumentsOf(request: HttpRequest, bytesMax: number): Promise<read
   const body = await request.body(bytesMax);
   if (body === undefined) {
     const max = String(bytesMax);
-    throw new BellwetherError('INVALID_REQUEST', `the body has more than ${max} bytes: send less at a time`);
+    throw new BellwetherError(
+      'INVALID_REQUEST',
+      `the request body exceeds ${max} bytes: send less data per request`,
+    );
   }
   const args = parsed(body.toString());
   if (Array.isArray(args)) return args as readonly unknown[];
-  throw new BellwetherError('INVALID_REQUEST', 'the body must be a JSON array: the arguments of the method');
+  throw new BellwetherError('INVALID_REQUEST', 'the request body must be a JSON array of method arguments');
 }
 
 function parsed(text: string): unknown {
@@ -176,12 +185,12 @@ function parsed(text: string): unknown {
 function checkAdmitted({ user, isAdmitted }: Visitor): void {
   if (isAdmitted) return;
   if (user !== undefined) {
-    throw new BellwetherError('PERMISSION_DENIED', `user ${user} has no rights in this cluster yet`);
+    throw new BellwetherError('PERMISSION_DENIED', `user ${user} has no permissions in this cluster`);
   }
-  const message = 'show the token, or the certificate, of a user of this cluster';
+  const message = 'authentication required: provide a valid token or client certificate';
   throw new BellwetherError('UNAUTHENTICATED', message);
 }
 
 function notFound({ method, path }: HttpRequest): BellwetherError {
-  return new BellwetherError('INVALID_REQUEST', `the console has no ${method} ${path}`);
+  return new BellwetherError('INVALID_REQUEST', `unknown console endpoint: ${method} ${path}`);
 }

@@ -1,10 +1,14 @@
-/** The value of one record as a file, whatever is in it. */
+/** Serves the raw value of one record as a file download. */
 
 import type { BellwetherClient } from '../client/index.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import type { Answer } from '../http/http-server.js';
 
-/** @throws BellwetherError OFFSET_OUT_OF_RANGE, or as `fetch` of the SDK */
+/**
+ * Returns the value of the record that the `topic`, `partition` and `offset` query parameters identify.
+ * @throws BellwetherError OFFSET_OUT_OF_RANGE if there is no record at the offset, or any error of the SDK's
+ * `fetch`.
+ */
 export async function download(client: BellwetherClient, query: URLSearchParams): Promise<Answer> {
   const topic = query.get('topic') ?? '';
   const [partition, offset] = ['partition', 'offset'].map((name) => Number(query.get(name) ?? NaN));

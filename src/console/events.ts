@@ -1,22 +1,28 @@
-/** What a page is told while it is open, as server-sent events (HTML Standard, section 9.2). */
+/**
+ * Streams leader changes and cluster map updates to an open page as server-sent events (HTML Standard, section
+ * 9.2).
+ */
 
 import type { BellwetherClient, LeadershipChange } from '../client/index.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import type { ClusterMap } from '../service/cluster/cluster-map.js';
 
 /**
- * Pause between two looks at the map. With each something is sent, if only a comment: a page that does not read is found out by
- * what it leaves unread.
+ * Interval between checks of the cluster map. Each check sends either the map or a keep-alive comment, so a client
+ * that has stopped reading is detected by its unread data.
  */
 const LOOK_MS = 1_000;
-/** The same where leadership has just moved: a broker may have died, and the map says so. */
+/**
+ * Maximum delay before the cluster map is checked after a leader change. The change may indicate a broker failure,
+ * which only the map reports.
+ */
 const LOOK_AFTER_CHANGE_MS = 100;
-/** How long a browser waits before it connects again. */
+/** Time that the browser waits before it reconnects. */
 const RETRY_MS = 500;
 
 export interface EventSources {
   readonly client: BellwetherClient;
-  /** Changes of leadership behind this one; those to come where it is left out. */
+  /** Sequence number after which to stream leader changes. If undefined, only future changes are streamed. */
   readonly afterSequence: number | undefined;
   readonly map: () => Promise<ClusterMap>;
   readonly signal: AbortSignal;
@@ -45,7 +51,7 @@ async function* told({
   while (!signal.aborted) {
     const nowMs = performance.now();
     if (nowMs >= lookAtMs) {
-      // All pages look at the same time, and so at the same map.
+      // Align the checks of all streams to the same instant, so that they can share one cached map.
       lookAtMs = nowMs - (nowMs % LOOK_MS) + LOOK_MS;
       const now = await map();
       const outline = outlineOf(now);
@@ -63,7 +69,10 @@ function event(name: string, data: object): string {
   return `event: ${name}\ndata: ${JSON.stringify(data)}\n\n`;
 }
 
-/** All of a map but what changes of leadership tell: of the leaders only whether there are any. */
+/**
+ * Returns a fingerprint of the parts of the cluster map that leader change events do not update. For each partition
+ * it includes whether there is a leader, but not which broker it is.
+ */
 function outlineOf({ brokers, alive, controller, topics }: ClusterMap): string {
   const outlines = topics.map(({ name, leaders, preferred }) => [
     name,
@@ -73,7 +82,7 @@ function outlineOf({ brokers, alive, controller, topics }: ClusterMap): string {
   return JSON.stringify([brokers, alive, controller, outlines]);
 }
 
-/** Changes that can be waited for again and again, each time for a while. */
+/** Wraps a stream of leader changes so that it can be polled with a timeout without losing a change. */
 class Awaited {
   readonly #changes: AsyncIterator<LeadershipChange>;
   #arrived: IteratorResult<LeadershipChange> | undefined;
@@ -85,14 +94,18 @@ class Awaited {
     this.#changes = changes[Symbol.asyncIterator]();
   }
 
-  /** Undefined where none came within `waitMs`. @throws BellwetherError as the watch does, or once the broker stops */
+  /**
+   * Returns the next leader change, or undefined if none arrives within `waitMs`.
+   * @throws BellwetherError if the leadership watch fails, or SHUTTING_DOWN if the broker is stopping.
+   */
   async next(waitMs: number): Promise<LeadershipChange | undefined> {
     if (!this.#isAsked) this.#ask();
     if (this.#arrived === undefined && this.#failure === undefined) await this.#wait(waitMs);
     if (this.#failure !== undefined) throw this.#failure;
     const arrived = this.#arrived;
     if (arrived === undefined) return undefined;
-    if (arrived.done === true) throw new BellwetherError('SHUTTING_DOWN', 'the broker of this console stops');
+    if (arrived.done === true)
+      throw new BellwetherError('SHUTTING_DOWN', 'the broker that serves this console is shutting down');
     this.#arrived = undefined;
     this.#isAsked = false;
     return arrived.value;

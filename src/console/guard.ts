@@ -1,42 +1,53 @@
 /**
- * Keeps other web pages out. A browser lets any page send requests to a console that its user can reach, and one whose name
- * was made to point here (DNS rebinding) may read the answers too.
+ * Protects the console against cross-site request forgery (CSRF) and DNS rebinding. Any web page can make a browser
+ * send requests to a console that the browser can reach. With DNS rebinding, the page can also read the responses.
  */
 
 import { isIP } from 'node:net';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import type { HttpRequest } from '../http/http-server.js';
 
-/** What only scripts of the console itself can send: others would have to be allowed it first (CORS), and nobody is. */
+/**
+ * Custom header that every POST request must carry. A cross-origin script could send it only after a CORS
+ * preflight, which the console never approves.
+ */
 export const OWN_HEADER = 'x-bellwether-console';
 
 /**
- * A page whose name was made to point here still says that name. An IP address is no name.
+ * Validates the Host header to prevent DNS rebinding, in which requests still carry the attacker's host name. IP
+ * addresses cannot be rebound, so they are always accepted.
  *
- * @throws BellwetherError PERMISSION_DENIED
+ * @throws BellwetherError PERMISSION_DENIED if the host name is not in `hosts`.
  */
 export function checkHost({ headers: { host = '' } }: HttpRequest, hosts: ReadonlySet<string>): void {
   const name = urlOf(`http://${host}`)?.hostname ?? '';
   if (isIP(name.replace(/^\[|\]$/g, '')) !== 0 || hosts.has(name)) return;
-  const message = `the console is not served by the name ${JSON.stringify(name)}: add it to --console-hosts of the broker`;
+  const message = `host name ${JSON.stringify(name)} is not allowed for the console: add it to the broker's --console-hosts`;
   throw new BellwetherError('PERMISSION_DENIED', message, { metadata: { host: name } });
 }
 
-/** @throws BellwetherError PERMISSION_DENIED for what another web page has sent */
+/**
+ * Validates that a request comes from the console's own origin.
+ * @throws BellwetherError PERMISSION_DENIED for a cross-origin request, or for a POST without the required headers.
+ */
 export function checkSender({ method, headers }: HttpRequest): void {
   const { origin, host = '', 'sec-fetch-site': site = 'same-origin', 'content-type': type = '' } = headers;
   const from = origin === undefined ? undefined : urlOf(origin);
   const isOwn = origin === undefined || (from !== undefined && from.host === hostBy(from, host));
   if (!isOwn || !['same-origin', 'none'].includes(site)) {
-    throw refused('another web page has sent this: a proxy in between must pass the Host header on');
+    throw refused(
+      'cross-origin request rejected: if you use a reverse proxy, configure it to forward the Host header',
+    );
   }
   if (method !== 'POST') return;
   if (headers[OWN_HEADER] !== '1' || !/^application\/json *(;|$)/i.test(type)) {
-    throw refused(`a POST needs the headers content-type: application/json and ${OWN_HEADER}: 1`);
+    throw refused(`a POST request requires the headers content-type: application/json and ${OWN_HEADER}: 1`);
   }
 }
 
-/** The Host header as the same page would name it: without the port that its protocol has anyway. */
+/**
+ * Normalizes the Host header for comparison with an origin, by removing the default port of the origin's scheme.
+ */
 function hostBy({ protocol }: URL, host: string): string | undefined {
   return urlOf(`${protocol}//${host}`)?.host;
 }

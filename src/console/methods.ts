@@ -1,10 +1,10 @@
-/** What a page may call: methods of the SDK, by their names and with their arguments. */
+/** The allowlist of SDK methods that the console page can call, and the dispatcher for those calls. */
 
 import type { Admin, BellwetherClient, FetchResult } from '../client/index.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { isObject, sentRecords, shownFetch } from './shown-bytes.js';
 
-/** How long a page may have one call take. */
+/** Maximum `timeoutMs` that a console call may request. */
 const TIMEOUT_MS_MAX = 60_000;
 
 type Effect = 'reads' | 'changes';
@@ -57,14 +57,14 @@ type Method = (...args: readonly unknown[]) => Promise<unknown>;
 
 export interface MethodCall {
   readonly name: string;
-  /** As they came; null stands for one that is left out. */
+  /** Arguments as parsed from the request body. Null represents an omitted argument. */
   readonly args: readonly unknown[];
   readonly mayManage: boolean;
-  /** Where clients reach the broker that others reach at an address. */
+  /** Maps a broker's peer address to its advertised client address. */
   readonly clientAddress: (peerAddress: string) => string;
 }
 
-/** True for a method that there is. */
+/** Returns whether `name` is an SDK method that the console exposes. */
 export function isMethod(name: string): boolean {
   return effectOf(name) !== undefined;
 }
@@ -74,7 +74,11 @@ function effectOf(name: string): Effect | undefined {
   return Object.hasOwn(effects, name) ? effects[name] : undefined;
 }
 
-/** @throws BellwetherError PERMISSION_DENIED where only reading is allowed, or as the SDK does */
+/**
+ * Calls an SDK method and converts its result for the page.
+ * @throws BellwetherError PERMISSION_DENIED if the method modifies state and the console is read-only, or any error
+ * of the SDK method.
+ */
 export async function callMethod(
   client: BellwetherClient,
   { name, args, mayManage, clientAddress }: MethodCall,
@@ -88,7 +92,10 @@ export async function callMethod(
   return name === 'fetch' ? shownFetch(result as FetchResult) : withAddresses(result, clientAddress);
 }
 
-/** The console asks brokers where others of them do, and is told those addresses: people know those for clients. */
+/**
+ * Replaces the peer addresses in a result with client addresses. The console connects to peer listeners, so brokers
+ * return peer addresses, but users expect the client addresses.
+ */
 function withAddresses(result: unknown, clientAddress: MethodCall['clientAddress']): unknown {
   if (Array.isArray(result)) return result.map((each) => withAddresses(each, clientAddress));
   if (!isObject(result)) return result;
@@ -106,7 +113,7 @@ function isDryRun(name: string, [request]: readonly unknown[]): boolean {
 }
 
 function readsOnly(name: string): BellwetherError {
-  const message = `this console only reads, and ${name} changes something: start the broker with --console manage`;
+  const message = `${name} is not allowed because the console is read-only: start the broker with --console manage`;
   return new BellwetherError('PERMISSION_DENIED', message, { metadata: { method: name } });
 }
 

@@ -1,10 +1,13 @@
-/** The page itself: the files that `npm run build` has made of console/. */
+/** Serves the console's static files, which `npm run build` generates from console/. */
 
 import { readFile } from 'node:fs/promises';
 import { extname } from 'node:path';
 import type { Answer, HttpRequest } from '../http/http-server.js';
 
-/** Nothing runs, and nothing is loaded, but what this broker serves; and no other page shows it inside of itself. */
+/**
+ * Content Security Policy that allows scripts and resources only from this broker, and forbids embedding the page
+ * in a frame.
+ */
 const POLICY =
   "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; " +
   "frame-ancestors 'none'; base-uri 'none'; form-action 'self'";
@@ -17,19 +20,22 @@ const TYPES: Readonly<Record<string, string>> = {
   '.png': 'image/png',
 };
 
-/** dist/console/ is beside dist/src/, and two folders up and down again from src/console/page.ts. */
+/** Location of dist/console/. The relative path depends on whether this module runs from src/ or from dist/src/. */
 const BUILT = new URL(
   import.meta.url.endsWith('.ts') ? '../../dist/console/' : '../../console/',
   import.meta.url,
 );
 
-/** What is at a path that begins with /console/: a file, or the page, whose views have addresses. */
+/**
+ * Serves a path under /console/. An asset path returns that file, and any view's URL returns index.html for
+ * client-side routing.
+ */
 export async function pageAnswer(
   { path, headers }: Pick<HttpRequest, 'path' | 'headers'>,
   folder = BUILT,
 ): Promise<Answer> {
   const [, asset] = /^\/console\/assets\/([\w-][\w.-]*)$/.exec(path) ?? [];
-  // Further down a point may be that of a topic's name.
+  // A dot indicates a file name only in the first path segment. In later segments it may be part of a topic name.
   if (asset === undefined && /^\/console\/([^/]*\.[^/]*|assets\/.*)$/.test(path)) return nothing(path);
   const file = asset === undefined ? 'index.html' : `assets/${asset}`;
   const packed = /\bgzip\b/.test(String(headers['accept-encoding']))
@@ -45,7 +51,7 @@ export async function pageAnswer(
       'referrer-policy': 'no-referrer',
       vary: 'accept-encoding',
       ...(packed !== undefined && { 'content-encoding': 'gzip' }),
-      // The name of an asset changes with its content.
+      // Asset file names contain a content hash, so they can be cached indefinitely.
       ...(asset !== undefined && { 'cache-control': 'public, max-age=31536000, immutable' }),
     },
     body,
@@ -57,9 +63,9 @@ function read(file: string, folder: URL): Promise<Buffer | undefined> {
 }
 
 function nothing(path: string): Answer {
-  return { status: 404, body: `there is nothing at ${path}; the console is at /console/\n` };
+  return { status: 404, body: `${path} was not found; the console is at /console/\n` };
 }
 
 function notBuilt(): Answer {
-  return { status: 503, body: 'the console was not built: run "npm run build" and load this again\n' };
+  return { status: 503, body: 'the console has not been built: run "npm run build" and reload this page\n' };
 }

@@ -1,16 +1,16 @@
-/** Bytes of records as a page gets and sends them: as text where they are UTF-8, else in hexadecimal. */
+/** JSON encoding of record data for the console page: text if the data is valid UTF-8, otherwise hexadecimal. */
 
 import { isUtf8 } from 'node:buffer';
 import type { ConsumedRecord, FetchResult, Payload, ProducerRecord } from '../client/index.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 
-/** Of each key, value and header value that is shown. */
+/** Maximum number of bytes of each key, value and header value sent to the page. Longer data is truncated. */
 export const SHOWN_BYTES_MAX = 65_536;
 
 export interface ShownBytes {
   readonly text?: string;
   readonly hex?: string;
-  /** The whole size, where only the beginning is shown. */
+  /** Full size in bytes. Set only if the data was truncated. */
   readonly bytes?: number;
 }
 
@@ -19,7 +19,7 @@ export function shownBytes(bytes: Uint8Array | undefined): ShownBytes | null {
   const beginning = bytes.subarray(0, SHOWN_BYTES_MAX);
   const whole = bytes.length > beginning.length ? { bytes: bytes.length } : {};
   if (!isUtf8(bytes)) return { hex: Buffer.from(beginning).toString('hex'), ...whole };
-  // As if more came: a character that was cut is left out.
+  // Streaming mode drops a trailing multi-byte character that the truncation split.
   const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(beginning, { stream: true });
   return { text, ...whole };
 }
@@ -38,7 +38,10 @@ function shownRecord({ offset, key, value, headers, timestampMs }: ConsumedRecor
   };
 }
 
-/** The records of a page as the SDK takes them; what it refuses by itself is left as it is. */
+/**
+ * Decodes records from the page into the SDK's format. Input that is not an array of objects is passed through for
+ * the SDK to reject.
+ */
 export function sentRecords(records: unknown): unknown {
   return Array.isArray(records) ? records.map(sentRecord) : records;
 }
@@ -61,7 +64,7 @@ function sentHeader(header: unknown): unknown {
 function payloadOf(field: string, shown: unknown): Payload | undefined {
   if (shown === null || shown === undefined) return undefined;
   const { text, hex, bytes }: Readonly<Record<string, unknown>> = isObject(shown) ? shown : {};
-  if (bytes !== undefined) throw invalid(field, 'is only the beginning of what there is: it cannot be sent');
+  if (bytes !== undefined) throw invalid(field, 'is truncated and cannot be produced');
   if (typeof text === 'string' && hex === undefined) return text;
   if (typeof hex === 'string' && text === undefined && /^([0-9a-f]{2})*$/i.test(hex)) {
     return Buffer.from(hex, 'hex');

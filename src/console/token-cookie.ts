@@ -1,17 +1,21 @@
-/** The token with which somebody has logged in: kept by the browser, where no script sees it, and by nobody else. */
+/** Stores the login token in an HttpOnly cookie, which scripts cannot read. The broker keeps no session state. */
 
 import type { HttpRequest } from '../http/http-server.js';
 
 const NAME = 'bellwether-token';
 
-/** The token of a request; one that a program sends by `authorization` goes before. */
+/** Returns the token of a request. A token in the Authorization header takes precedence over the cookie. */
 export function shownToken({ caller, headers: { cookie = '' } }: HttpRequest): { readonly token?: string } {
   const [, kept] = new RegExp(`(?:^|; *)${NAME}=([^;]+)`).exec(cookie) ?? [];
   const token = caller.token ?? kept;
   return token === undefined ? {} : { token };
 }
 
-/** Has the browser keep a token until it is closed, or forget it. A proxy may speak TLS where the broker does not. */
+/**
+ * Returns the Set-Cookie header that stores a token until the browser closes, or clears it if `token` is undefined.
+ * The cookie is also marked Secure if the origin is HTTPS, because a proxy may terminate TLS in front of the
+ * broker.
+ */
 export function tokenCookie(
   { caller, headers: { origin = '' } }: HttpRequest,
   token: string | undefined,

@@ -43,7 +43,7 @@ it('a further user takes the place of one who does not look, or is told that the
   clients.hold({ user: 'idle' }).release();
   const held = Array.from({ length: 16 }, (_, i) => clients.hold({ user: `u${i}` }));
   expect(closed).toEqual([{ user: 'idle' }]);
-  expect(() => clients.hold({ user: 'late' })).toThrow(/16 users at a time/);
+  expect(() => clients.hold({ user: 'late' })).toThrow(/limit of 16 concurrent users/);
   held[0]?.release();
   clients.hold({ user: 'late' });
   expect(closed).toEqual([{ user: 'idle' }, { user: 'u0' }]);
@@ -51,14 +51,14 @@ it('a further user takes the place of one who does not look, or is told that the
 
 it('serves so many requests at a time that the probes have room', () => {
   const held = Array.from({ length: 64 }, () => clients.hold({}));
-  expect(() => clients.hold({})).toThrow(/64 requests at a time/);
+  expect(() => clients.hold({})).toThrow(/limit of 64 concurrent requests/);
   held[0]?.release();
   clients.hold({});
 });
 
 it('serves so many open pages that their requests have room', () => {
   const pages = Array.from({ length: 40 }, () => clients.hold({}, 'stream'));
-  expect(() => clients.hold({}, 'stream')).toThrow(/40 open pages at a time/);
+  expect(() => clients.hold({}, 'stream')).toThrow(/limit of 40 open pages/);
   clients.hold({}).release();
   pages[0]?.release();
   clients.hold({}, 'stream');

@@ -126,7 +126,10 @@ it('a page is told in plain words that a broker runs a release without a console
   const client = await connect({ brokers: [`127.0.0.1:${await older.bind('127.0.0.1:0')}`] });
   onTestFinished(() => client.close());
   const { status, body } = answerError(await rejection(client.metadata()), () => undefined);
-  expect([status, body]).toEqual([400, expect.stringContaining('runs an older release')]);
+  expect([status, body]).toEqual([
+    400,
+    expect.stringContaining('older release that does not support the console'),
+  ]);
 });
 
 describe('arguments that make no sense', () => {
@@ -160,7 +163,7 @@ describe('arguments that make no sense', () => {
     ['no JSON', '{', /JSON array/],
     ['no array', '{}', /JSON array/],
     ['a call that may take for ever', '[[], {"timeoutMs": 3600000}]', /at most 60000/],
-    ['a body without end', `["${'x'.repeat(3_000_000)}"]`, /more than \d+ bytes/],
+    ['a body without end', `["${'x'.repeat(3_000_000)}"]`, /exceeds \d+ bytes/],
   ])('so is %s', async (_, body, message) => {
     const { status, json } = await page.ask('/console/api/metadata', { method: 'POST', body });
     expect([status, json.error?.message]).toEqual([400, expect.stringMatching(message)]);
@@ -207,7 +210,7 @@ describe('bytes', () => {
     const { records } = (await page.call('fetch', ref, 1, { maxRecords: 1 })) as FetchResult;
     expect(await page.call('produce', ref, records)).toMatchObject({
       reason: 'INVALID_REQUEST',
-      message: expect.stringContaining('only the beginning'),
+      message: expect.stringContaining('is truncated'),
     });
   });
 

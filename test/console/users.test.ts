@@ -71,7 +71,10 @@ describe('with tokens', () => {
       records: [{ value: { text: 'tea' } }],
     });
     expect((await reader.ask('/console/api/map')).json.topics).toMatchObject([{ name: 'orders' }]);
-    const lacks = { reason: 'PERMISSION_DENIED', message: expect.stringContaining('user reader lacks') };
+    const lacks = {
+      reason: 'PERMISSION_DENIED',
+      message: expect.stringContaining('user reader does not have'),
+    };
     expect(await reader.call('createTopic', 'mine')).toMatchObject(lacks);
     expect(await reader.call('fetch', { topic: 'payments', partition: 0 }, 0)).toMatchObject(lacks);
     const monitor = await login('monitor');
@@ -168,7 +171,7 @@ describe('with certificates', () => {
       expect(await admin.call('produce', ref, [{ value: { text: 'tea' } }])).toMatchObject({ baseOffset: 0 });
       expect(await alice.call('fetch', ref, 0)).toMatchObject({ records: [{ value: { text: 'tea' } }] });
       expect(await alice.call('produce', ref, [{ value: null }])).toMatchObject({
-        message: 'user alice lacks the right "write" on topic orders',
+        message: 'user alice does not have the "write" permission on topic orders',
       });
     }
     expect((await (await pageOf()).ask('/console/api/session')).json).toMatchObject({ needsToken: true });

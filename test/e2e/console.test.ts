@@ -52,7 +52,7 @@ describe.skipIf(CHROMIUM === undefined)('in a browser (Chromium on PATH, or name
   }
 
   it.each([
-    ['', 'every partition has a leader'],
+    ['', 'All brokers are online. Every partition has a leader'],
     ['topics', 'Topics'],
     ['topics/orders', 'orders'],
     ['topics/orders/records', 'orders'],
@@ -60,7 +60,7 @@ describe.skipIf(CHROMIUM === undefined)('in a browser (Chromium on PATH, or name
     ['groups', 'Consumer groups'],
     ['groups/billing', 'billing'],
     ['brokers', 'Brokers'],
-    ['users', 'Users and rights'],
+    ['users', 'Users and permissions'],
   ])('the view "%s" has an address, and shows the command that does the same', async (view, heading) => {
     const page = await open(view);
     await page.getByRole('heading', { level: 1, name: heading }).waitFor();
@@ -77,25 +77,25 @@ describe.skipIf(CHROMIUM === undefined)('in a browser (Chromium on PATH, or name
 
   it('finds a record by its key, and sends another one', async () => {
     const page = await open('topics/orders/records');
-    await page.getByLabel('Key has').fill('CUSTOMER');
-    await page.getByRole('button', { name: 'Read', exact: true }).click();
-    await page.getByText('1 found in 2 records').waitFor();
-    await page.getByText('Send a record').click();
-    await page.getByLabel(/^Key.*none/).fill('customer-2');
+    await page.getByLabel('Key contains').fill('CUSTOMER');
+    await page.getByRole('button', { name: 'Search', exact: true }).click();
+    await page.getByText('1 of 2 records matched').waitFor();
+    await page.getByText('Produce a record').click();
+    await page.getByLabel(/^Key.*null key/).fill('customer-2');
     await page.getByLabel('Value', { exact: true }).fill('black tea');
-    await page.getByRole('button', { name: 'Send' }).click();
-    await page.getByText('Appended at').waitFor();
+    await page.getByRole('button', { name: 'Produce', exact: true }).click();
+    await page.getByText('Appended to partition').waitFor();
   });
 
   it('a console that only reads offers no changes, and says so', async () => {
     const reader = await startEmbeddedCluster({ brokers: ['n1'], console: 'read' });
     onTestFinished(() => reader.close());
     const page = await open('topics', reader);
-    await page.getByText('There is no topic yet.').waitFor();
-    await page.getByText('reads only').waitFor();
+    await page.getByText('No topics yet.').waitFor();
+    await page.getByText('read-only').waitFor();
     expect(await page.getByText('New topic').count()).toBe(0);
     await page.getByRole('link', { name: 'Users' }).click();
-    await page.getByText('There is no user yet.').waitFor();
+    await page.getByText('No users yet.').waitFor();
     expect(await page.getByText('New user').count()).toBe(0);
   });
 
@@ -106,27 +106,27 @@ describe.skipIf(CHROMIUM === undefined)('in a browser (Chromium on PATH, or name
     await page.getByRole('option', { name: /orders \/ 0 is led by/ }).waitFor();
     await page.keyboard.press('Enter');
     const panel = page.getByRole('complementary');
-    await panel.getByText(/leads in term/).waitFor();
+    await panel.getByText(/is the leader in term/).waitFor();
     const { leader } = await client.partitionLeader(ORDERS);
-    await panel.getByRole('button', { name: 'Move the leader here' }).first().press('Enter');
-    await panel.getByText(`would lead instead of ${leader}`).waitFor();
+    await panel.getByRole('button', { name: 'Transfer leadership' }).first().press('Enter');
+    await panel.getByText(`would replace ${leader} as the leader`).waitFor();
     expect((await client.partitionLeader(ORDERS)).leader).toBe(leader);
-    await panel.getByRole('button', { name: /^Move to/ }).press('Enter');
-    await panel.getByText(/^Moved\./).waitFor();
+    await panel.getByRole('button', { name: /^Transfer to/ }).press('Enter');
+    await panel.getByText(/^Leadership transferred\./).waitFor();
     expect((await client.partitionLeader(ORDERS)).leader).not.toBe(leader);
   });
 
   it('a group is set back where its topic is ticked, after a look at what would change', async () => {
     const page = await open('groups/billing');
-    await page.getByText('Set where it goes on').click();
-    const plan = page.getByRole('button', { name: 'Show what would change' });
+    await page.getByText('Reset offsets').click();
+    const plan = page.getByRole('button', { name: 'Preview changes' });
     expect(await plan.isDisabled()).toBe(true);
     await page.getByLabel('orders').check();
     await plan.click();
-    await page.getByText('reads 2 again').waitFor();
+    await page.getByText('replays 2 records').waitFor();
     expect(await client.fetchOffsets('billing', [ORDERS])).toMatchObject([{ offset: 2 }]);
-    await page.getByRole('button', { name: 'Set 1 offset' }).click();
-    await page.getByText('Set in 1 partition').waitFor();
+    await page.getByRole('button', { name: 'Reset 1 offset' }).click();
+    await page.getByText('Offsets reset for 1 partition').waitFor();
     expect(await client.fetchOffsets('billing', [ORDERS])).toMatchObject([{ offset: 0 }]);
   });
 
@@ -134,12 +134,14 @@ describe.skipIf(CHROMIUM === undefined)('in a browser (Chromium on PATH, or name
     const page = await open();
     const victim = cluster.brokers[2]!;
     await client.admin.transferLeadership(ORDERS, { target: victim.id });
-    await page.getByText('Somebody asked for it').first().waitFor();
+    await page.getByText('A client requested the leader change').first().waitFor();
     await victim.kill();
     onTestFinished(() => victim.restart());
-    const bar = page.locator('.episode', { hasText: `The connection to ${victim.id} broke` }).locator('.bar');
+    const bar = page
+      .locator('.episode', { hasText: `The connection to ${victim.id} was lost` })
+      .locator('.bar');
     await bar.filter({ hasText: 'orders / 0' }).locator('.detect').waitFor({ state: 'attached' });
-    await page.getByRole('heading', { name: `${victim.id} does not answer` }).waitFor();
+    await page.getByRole('heading', { name: `${victim.id} is unreachable` }).waitFor();
   });
 
   it('the broker that serves the page dies: the page says so, and goes on when it is back', async () => {
@@ -147,9 +149,9 @@ describe.skipIf(CHROMIUM === undefined)('in a browser (Chromium on PATH, or name
     await page.getByRole('listbox').waitFor();
     const [server] = cluster.brokers;
     await server!.kill();
-    await page.getByText('which serves this page, does not answer').waitFor();
+    await page.getByText('which serves this page, is unreachable').waitFor();
     await server!.restart();
-    await page.getByText('which serves this page, does not answer').waitFor({ state: 'detached' });
+    await page.getByText('which serves this page, is unreachable').waitFor({ state: 'detached' });
     await client.admin.createTopic('payments');
     await page.getByText('in 2 topics').waitFor();
   });
