@@ -1,4 +1,7 @@
-/** Entry of `npm run bench:ceilings`: what disk, gRPC and codec do, each alone, and what of Bellwether that bounds. */
+/**
+ * Entry point of `npm run bench:ceilings`. Measures the disk, the journal, gRPC and the codecs in isolation, to
+ * find upper bounds for Bellwether's performance.
+ */
 import { codec } from './ceilings/codec.mjs';
 import { disk, journal } from './ceilings/disk.mjs';
 import { stream, unary } from './ceilings/grpc.mjs';
@@ -13,7 +16,7 @@ const WARM_UP_SECONDS = 0.3;
 const GROUPS = { disk, journal, stream, unary, codec };
 
 /**
- * One ceiling at a time, all of them in each round. What a group has open is idle meanwhile.
+ * Runs every measurement once per round, one at a time. The files and connections of the other groups stay idle.
  *
  * @param {import('./lib/command.mjs').Flags} flags
  * @param {string} folder
@@ -39,11 +42,11 @@ async function measure({ only, json, numbers }, folder) {
   }));
   if (json) return `${JSON.stringify({ version: ownVersion(), machine, notes, rows }, null, 2)}\n`;
   return [
-    `each alone, medians of ${ROUNDS} rounds; MB is 10^6 bytes`,
+    `components measured in isolation, medians of ${ROUNDS} rounds; 1 MB is 10^6 bytes`,
     ...machineLines(machine),
     '',
     ...table(
-      ['ceiling', 'bounds', 'MB/s', 'per second', 'p50 ms', 'p99 ms', 'us each'],
+      ['measurement', 'upper bound for', 'MB/s', 'per second', 'p50 ms', 'p99 ms', 'us per op'],
       rows.map((row) => [
         row.what,
         row.bounds,
@@ -75,7 +78,11 @@ await runCommand({
   script: 'bench:ceilings',
   names: Object.keys(GROUPS),
   numbers: {
-    seconds: { default: 1, max: 60, help: `length of one run, of which each ceiling has ${ROUNDS}` },
+    seconds: {
+      default: 1,
+      max: 60,
+      help: `duration of each run in seconds; every measurement has ${ROUNDS} runs`,
+    },
   },
   run: measure,
 });

@@ -1,4 +1,7 @@
-/** Entry of `npm run bench:failover`: what a client sees of every kind of failover, and what idleness costs. */
+/**
+ * Entry point of `npm run bench:failover`. Measures each kind of failover from the client's side, and the overhead
+ * of idle partitions.
+ */
 import { cutLink, graceful, hungFsync, kill9, requested, sigstop } from './cases/faults.mjs';
 import { idle } from './cases/idle.mjs';
 import { many } from './cases/many.mjs';
@@ -7,7 +10,7 @@ import { quietLoad } from './cases/quiet-load.mjs';
 import { runCases, runCommand } from './lib/command.mjs';
 import { asText } from './lib/report.mjs';
 
-/** In the order in which they run. */
+/** Benchmark cases, in execution order. */
 const CASES = {
   kill9,
   sigstop,
@@ -29,10 +32,19 @@ await runCommand({
       default: 20,
       max: 1000,
       whole: true,
-      help: 'failovers, or resets, of each case but many, idle and quiet-load',
+      help: 'number of faults to inject in each case, except many, idle and quiet-load',
     },
-    partitions: { default: 3000, max: 10_000, whole: true, help: 'partitions of many and idle' },
-    seconds: { default: 60, max: 3600, help: 'length of quiet-load; of idle it is half of that' },
+    partitions: {
+      default: 3000,
+      max: 10_000,
+      whole: true,
+      help: 'number of partitions in the many and idle cases',
+    },
+    seconds: {
+      default: 60,
+      max: 3600,
+      help: 'duration of the quiet-load case in seconds; the idle case uses half of it',
+    },
   },
   tls: true,
   run: async (flags, folder) => {

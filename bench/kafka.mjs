@@ -1,4 +1,7 @@
-/** Entry of `npm run bench:kafka`: Kafka's own producer and consumer against Bellwether and against Apache Kafka, in turns. */
+/**
+ * Entry point of `npm run bench:kafka`. Runs the Kafka Java producer and consumer alternately against Bellwether
+ * and Apache Kafka.
+ */
 import { execFileSync } from 'node:child_process';
 import { setTimeout } from 'node:timers/promises';
 import { Kafka, logLevel } from 'kafkajs';
@@ -9,15 +12,18 @@ import { describeMachine } from './lib/machine.mjs';
 import { fillPageCache } from './lib/page-cache.mjs';
 import { figure, machineLines, table } from './lib/report.mjs';
 
-/** Of 1,000 bytes each, in the topics that are read. */
+/** Number of 1,000-byte records in each topic that the consumer benchmark reads. */
 const READ_RECORDS = 150_000;
 
-/** By name: the title, what the load is told, and whether more is better. */
+/**
+ * Benchmark cases by name. Each has a title, a command for the load generator, and whether a higher result is
+ * better.
+ */
 const CASES = /** @type {const} */ ({
-  '100b': ['100 B, records/s', (/** @type {string} */ topic) => `write ${topic} 100`, true],
-  '1kb': ['1 KB, records/s', (/** @type {string} */ topic) => `write ${topic} 1000`, true],
-  alone: ['one record alone, p50 ms', (/** @type {string} */ topic) => `alone ${topic}`, false],
-  read: ['reading 1 KB, records/s', (/** @type {string} */ topic) => `read ${topic}-read`, true],
+  '100b': ['produce 100 B, records/s', (/** @type {string} */ topic) => `write ${topic} 100`, true],
+  '1kb': ['produce 1 KB, records/s', (/** @type {string} */ topic) => `write ${topic} 1000`, true],
+  alone: ['single-record latency, p50 ms', (/** @type {string} */ topic) => `alone ${topic}`, false],
+  read: ['consume 1 KB, records/s', (/** @type {string} */ topic) => `read ${topic}-read`, true],
 });
 
 /**
@@ -31,7 +37,7 @@ async function createTopics(brokers, topics) {
     retry: { retries: 12 },
   }).admin();
   await admin.connect();
-  // Three replicas need three brokers, which Kafka's take some seconds to become.
+  // Replication factor 3 needs three brokers, and Kafka brokers take a few seconds to register.
   while ((await admin.describeCluster()).brokers.length < 3) await setTimeout(500);
   await admin.createTopics({
     topics: topics.map((each) => ({ ...each, numPartitions: 3, replicationFactor: 3 })),
@@ -45,7 +51,8 @@ function median(values) {
 }
 
 /**
- * Takes turns, so that a slow minute of the machine meets all of them.
+ * Runs the selected cases. The systems alternate in each round, so that a temporary slowdown of the machine affects
+ * all of them.
  *
  * @param {readonly (readonly [name: string, load: ReturnType<typeof startLoad>, topic: string])[]} systems
  * @param {import('./lib/command.mjs').Flags} flags
@@ -57,7 +64,7 @@ async function measure(systems, { only, numbers }) {
   const cases = Object.entries(CASES).filter(([name]) => only.includes(name));
   for (const [, [title, command, isMoreBetter]] of cases) {
     for (const [name, load, topic] of systems) {
-      progress(`${title}: ${name} warms up`);
+      progress(`${title}: warming up ${name}`);
       await load.measure(`${command(topic)} ${warmSeconds}`);
     }
     /** @type {number[][]} */
@@ -82,7 +89,7 @@ async function measure(systems, { only, numbers }) {
  * @param {string} folder
  */
 async function compare(flags, folder) {
-  progress('Maven fetches Kafka');
+  progress('downloading Kafka with Maven');
   const classPath = install(folder);
   const machine = describeMachine(folder);
   const notes = fillPageCache(folder, flags.numbers['page-cache-gib'] ?? 0, progress);
@@ -97,7 +104,7 @@ async function compare(flags, folder) {
       ...usual,
       ...['synced', 'synced-read'].map((topic) => ({ topic, configEntries })),
     ]);
-    // A client for each: one that serves two would be warm sooner.
+    // Each system has its own client JVM, because a client shared by two systems would warm up sooner.
     const systems = /** @type {const} */ ([
       ['Bellwether', startLoad(classPath, own), 'load'],
       ['Kafka, synced', startLoad(classPath, kafka.bootstrap), 'synced'],
@@ -106,7 +113,7 @@ async function compare(flags, folder) {
     const rows = await measure(systems, flags);
     for (const [, load] of systems) load.stop();
     if (flags.json) return `${JSON.stringify({ version: ownVersion(), machine, notes, rows }, null, 2)}\n`;
-    const head = ['', ...systems.map(([name]) => name), 'times synced', 'times defaults'];
+    const head = ['', ...systems.map(([name]) => name), 'speedup over synced', 'speedup over defaults'];
     const lines = rows.map(({ title, medians, ratios, digits }) => [
       title,
       ...medians.map((each) => figure(each, digits)),
@@ -123,18 +130,18 @@ async function compare(flags, folder) {
 try {
   execFileSync('mvn', ['-v'], { stdio: 'ignore' });
 } catch {
-  console.error('bench:kafka needs Java 17 and Maven: there is no mvn');
+  console.error('bench:kafka requires Java 17 and Maven, but mvn was not found');
   process.exit(1);
 }
 await runCommand({
   script: 'bench:kafka',
   names: Object.keys(CASES),
   numbers: {
-    rounds: { default: 5, max: 1000, whole: true, help: 'rounds of each case, of which the median counts' },
-    seconds: { default: 3, max: 60, help: 'length of one round' },
+    rounds: { default: 5, max: 1000, whole: true, help: 'number of rounds per case; the median is reported' },
+    seconds: { default: 3, max: 60, help: 'duration of each round in seconds' },
     'warm-seconds': {
       ...{ default: 30, max: 600 },
-      help: 'how long each case runs on each system before it counts: V8 and the JVM compile what runs often',
+      help: 'warm-up time per case and system in seconds, for JIT compilation in V8 and the JVM',
     },
     'page-cache-gib': PAGE_CACHE_FLAG,
   },

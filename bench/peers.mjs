@@ -1,4 +1,7 @@
-/** Entry of `npm run bench:peers`: speed, and kill -9 of the leader as the same client loop sees it, here and elsewhere. */
+/**
+ * Entry point of `npm run bench:peers`. Compares the throughput, latency and failover time of Bellwether, etcd and
+ * NATS JetStream.
+ */
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { ownVersion, PAGE_CACHE_FLAG, progress, runCommand } from './lib/command.mjs';
@@ -11,13 +14,13 @@ import { nats } from './peers/nats.mjs';
 import { measureOutages } from './peers/outages.mjs';
 import { measureSpeed, mediansOf } from './peers/speed.mjs';
 
-/** Bellwether first: the others are compared with it. */
+/** Systems to benchmark. Bellwether comes first because it is the baseline for the ratios. */
 const SYSTEMS = [bellwether, etcd, nats];
 
 /** @typedef {import('./peers/system.mjs').System} System */
 
 /**
- * All systems at once, in rounds.
+ * Starts all systems and measures their throughput and latency in alternating rounds.
  *
  * @param {readonly System[]} systems
  * @param {string} folder
@@ -38,7 +41,7 @@ async function speedOf(systems, folder, options) {
 }
 
 /**
- * One system after the other, and none beside it.
+ * Measures the failover time of each system, with only one system running at a time.
  *
  * @param {readonly System[]} systems
  * @param {string} folder
@@ -62,7 +65,7 @@ async function outagesOf(systems, folder, rounds) {
  * @param {System} system
  */
 async function startIn(folder, system) {
-  progress(`${system.name}: three servers start`);
+  progress(`${system.name}: starting three servers`);
   mkdirSync(folder);
   const cluster = await system.start(folder);
   await cluster.whole();
@@ -77,7 +80,7 @@ function remove(folder) {
 /** @typedef {ReturnType<typeof mediansOf>} Medians */
 
 /**
- * How many times better Bellwether is: above 1 it is.
+ * Returns Bellwether's speedup over another result. A value above 1 means that Bellwether is faster.
  *
  * @param {Medians | undefined} own
  * @param {Medians} other
@@ -103,7 +106,7 @@ async function compare({ only, json, numbers }, folder) {
     const version = system.version();
     notes.push(
       version === undefined
-        ? `${system.name} is not installed, and left out; to install it: ${system.install}`
+        ? `${system.name} was skipped because it is not installed; install it with: ${system.install}`
         : `${system.name} ${version}: ${system.setting}`,
     );
     return version !== undefined;
@@ -130,11 +133,11 @@ function speedTable(rows) {
   const head = [
     'system',
     'client',
-    '100 B, per second',
-    'times',
-    '1 KB, per second',
-    'times',
-    'alone, p50 ms',
+    '100 B records/s',
+    'speedup',
+    '1 KB records/s',
+    'speedup',
+    'latency p50 ms',
   ];
   const lines = rows.map((row) => [
     row.system,
@@ -147,16 +150,16 @@ function speedTable(rows) {
     figure(row.ratios?.alone, 2),
   ]);
   return [
-    'acknowledged records a second, as fast as this client sends them, and one record alone; medians of rounds',
-    'times: how often better Bellwether is',
-    ...table([...head, 'times'], lines, 2),
+    'maximum acknowledged throughput, and latency with one record in flight; medians of all rounds',
+    'speedup: how many times faster the Bellwether SDK producer is; only that producer batches records',
+    ...table([...head, 'speedup'], lines, 2),
     '',
   ];
 }
 
 /** @param {Awaited<ReturnType<typeof outagesOf>>} rows */
 function outageTable(rows) {
-  const head = ['system', 'version', 'p50 ms', 'max ms', 'rounds', 'bellwether is faster, times'];
+  const head = ['system', 'version', 'p50 ms', 'max ms', 'rounds', 'Bellwether speedup'];
   const lines = rows.map((row) => [
     row.system,
     row.version ?? '',
@@ -180,13 +183,17 @@ await runCommand({
   numbers: {
     rounds: {
       ...{ default: 10, max: 1000, whole: true, mayBeZero: true },
-      help: 'kills of a leader, of each system; 0 for the speed only',
+      help: 'number of times to kill the leader of each system; 0 skips the failover benchmark',
     },
     runs: {
       ...{ default: 3, max: 1000, whole: true, mayBeZero: true },
-      help: 'rounds of the speed, each with all clients; 0 for the kills only',
+      help: 'number of throughput and latency rounds, each with all clients; 0 skips them',
     },
-    seconds: { default: 3, max: 60, help: 'length of one load, of which a client has three a round' },
+    seconds: {
+      default: 3,
+      max: 60,
+      help: 'duration of each workload in seconds; a client runs three workloads per round',
+    },
     'page-cache-gib': PAGE_CACHE_FLAG,
   },
   run: compare,

@@ -1,8 +1,8 @@
 /**
- * `npm run bench:restart`: how long a broker takes to serve again with much on its disk, and what memory that takes.
+ * Entry point of `npm run bench:restart`. Measures the restart time and memory usage of a broker with a large log.
  *
- * A broker of a cluster of one is filled through its own journal, without the network, and then started again in a
- * process of its own. `--gib N` (2), `--record-bytes N` (1000), `--data DIR`.
+ * The benchmark writes records directly to the journal of a single-broker cluster, and then starts the broker in a
+ * separate process. Flags: `--gib N` (default 2), `--record-bytes N` (default 1000) and `--data DIR`.
  */
 import { spawn } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -48,7 +48,7 @@ async function started(data) {
   };
 }
 
-/** Appends to the partition's group what a leader would have, and returns how many records there are. */
+/** Appends `bytes` of record batches to the partition's Raft log, as a leader would. Returns the log end offset. */
 async function fill(/** @type {string} */ data, /** @type {number} */ bytes) {
   const fileSystem = createNodeFileSystem();
   const directory = await openDataDirectory({
@@ -59,7 +59,8 @@ async function fill(/** @type {string} */ data, /** @type {number} */ bytes) {
   const { journal, groups } = await Journal.open({ fileSystem, directory: journalDirectory, incarnation });
   const group = [...groups.keys()].find((id) => id !== 0);
   const found = group === undefined ? undefined : groups.get(group);
-  if (group === undefined || found === undefined) throw new Error('the partition has a group');
+  if (group === undefined || found === undefined)
+    throw new Error('the journal contains no Raft group for the partition');
   const machine = new PartitionLog();
   const { log, hardState } = found;
   for (const entry of log.entries(log.firstIndex, log.lastIndex + 1, Infinity)) machine.appended(entry);
@@ -121,14 +122,17 @@ async function fill(/** @type {string} */ data, /** @type {number} */ bytes) {
   return Number(machine.logEndOffset);
 }
 
-/** In a process of its own: starts, reads the first and the last record, and says how long that took. */
+/**
+ * Runs in the child process. Starts the broker, fetches the first and last records, and prints the timings as JSON.
+ */
 async function serve(/** @type {string} */ data) {
   const { client, close } = await started(data);
   const end = (await client.listOffsets(TOPIC, 'latest')).offset;
   const servingMs = performance.now();
   const last = await client.fetch(TOPIC, Number(end) - 1);
   const first = await client.fetch(TOPIC, 0);
-  if (last.records.length === 0 || first.records.length === 0) throw new Error('a record is gone');
+  if (last.records.length === 0 || first.records.length === 0)
+    throw new Error('the first or last record is missing after the restart');
   const readMs = performance.now() - servingMs;
   const rssMib = process.memoryUsage().rss / 1024 / 1024;
   await close();
@@ -147,7 +151,7 @@ async function main() {
     const end = await fill(data, bytes);
     const seconds = (performance.now() - beforeMs) / 1000;
     console.log(
-      `filled ${values.gib} GiB, ${end} records, in ${seconds.toFixed(1)} s: ${(bytes / 1e6 / seconds).toFixed(0)} MB/s`,
+      `wrote ${values.gib} GiB (${end} records) in ${seconds.toFixed(1)} s: ${(bytes / 1e6 / seconds).toFixed(0)} MB/s`,
     );
     for (let round = 0; round < 3; round++) {
       const child = spawn(process.execPath, [fileURLToPath(import.meta.url), '--serve', data], {
@@ -156,10 +160,10 @@ async function main() {
       let text = '';
       child.stdout.on('data', (chunk) => (text += chunk));
       const code = await new Promise((resolve) => child.once('close', resolve));
-      if (code !== 0) throw new Error(`the broker ended with ${code}`);
+      if (code !== 0) throw new Error(`the broker exited with code ${code}`);
       const { servingMs, readMs, rssMib } = JSON.parse(text);
       console.log(
-        `serving after ${servingMs.toFixed(0)} ms, first and last record after ${readMs.toFixed(0)} ms more, ${rssMib.toFixed(0)} MiB`,
+        `serving after ${servingMs.toFixed(0)} ms; fetched the first and last records in ${readMs.toFixed(0)} ms; resident memory ${rssMib.toFixed(0)} MiB`,
       );
     }
   } finally {

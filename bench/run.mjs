@@ -1,4 +1,4 @@
-/** Entry of `npm run bench`: throughput, latency and the two shortest failovers of one partition. */
+/** Entry point of `npm run bench`. Measures throughput, latency and two kinds of failover. */
 import { ceilings } from './cases/ceilings.mjs';
 import { kill9, requested } from './cases/faults.mjs';
 import { latency } from './cases/latency.mjs';
@@ -10,7 +10,7 @@ import { profileProduce } from './lib/profile.mjs';
 import { asText } from './lib/report.mjs';
 
 /**
- * In the order in which they run: the steady cases before those that kill.
+ * Benchmark cases, in execution order. The steady-state cases run before the failover cases.
  *
  * @type {Record<string, import('./lib/context.mjs').Case>}
  */
@@ -32,12 +32,17 @@ await runCommand({
     seconds: {
       default: 1.5,
       max: 3600,
-      help: 'length of one run of produce, sdk, latency and ceilings; of memory (there by default 600)',
+      help: 'duration of each run in seconds for produce, sdk, latency and ceilings; the memory case defaults to 600',
     },
-    rounds: { default: 20, max: 1000, whole: true, help: 'failovers of the cases requested and kill9' },
+    rounds: {
+      default: 20,
+      max: 1000,
+      whole: true,
+      help: 'number of failovers in the requested and kill9 cases',
+    },
     'page-cache-gib': PAGE_CACHE_FLAG,
   },
-  profile: 'instead of the cases: CPU profile of the leader while it takes records',
+  profile: 'print a CPU profile of the leader under produce load instead of running the cases',
   run: async (flags, folder) => {
     if (flags.profile) {
       return profileProduce({ folder, seconds: flags.numbers['seconds'] ?? 0, progress });

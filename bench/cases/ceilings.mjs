@@ -1,4 +1,4 @@
-/** The case `ceilings`: what the disk and gRPC do on their own, so that the distance to them is seen. */
+/** The `ceilings` benchmark case. Measures the journal and gRPC in isolation, as baselines for the other cases. */
 import { join } from 'node:path';
 import { encodeRecordBatch } from '../../dist/src/records/batch-encode.js';
 import { closedLoop } from '../lib/closed-loop.mjs';
@@ -18,7 +18,7 @@ export async function ceilings({ processes, folder, seconds, progress }) {
     progress(`ceilings: journal, ${inFlight} in flight`);
     rows.push({
       case: 'ceilings',
-      what: `journal alone: ${VALUE_BYTES} B x ${RECORDS_PER_BATCH} a batch, ${inFlight} in flight`,
+      what: `journal only: ${RECORDS_PER_BATCH} x ${VALUE_BYTES} B per batch, ${inFlight} in flight`,
       ...(await journalAlone(join(folder, `journal-${inFlight}`), inFlight, seconds)),
     });
   }
@@ -27,14 +27,14 @@ export async function ceilings({ processes, folder, seconds, progress }) {
     progress(`ceilings: gRPC, ${inFlight} in flight`);
     const call = () => client.admin.describeCluster();
     const runs = await repeat({ inFlight, seconds, call }, (load) => withCpu(processes, 1, load));
-    const what = `unary gRPC alone: DescribeCluster, ${inFlight} in flight`;
+    const what = `unary gRPC only: DescribeCluster, ${inFlight} in flight`;
     rows.push({ case: 'ceilings', what, ...medianOfRuns(runs) });
   }
   return { rows };
 }
 
 /**
- * Appends and syncs one record batch at a time for each of `inFlight` callers.
+ * Measures journal throughput with `inFlight` callers, each of which appends and fsyncs one record batch at a time.
  *
  * @param {string} directory
  * @param {number} inFlight
@@ -65,7 +65,7 @@ async function repeat(load, measured) {
   await closedLoop({ ...load, seconds: WARM_UP_SECONDS });
   const runs = [];
   for (let i = 0; i < RUNS; i += 1) {
-    // A third each: what is measured here is steadier than a cluster.
+    // Split the duration among the runs. These baselines vary less than a cluster does, so short runs are enough.
     const run = () => closedLoop({ ...load, seconds: load.seconds / RUNS });
     const { calls_per_second, ...figures } = await measured(run);
     runs.push({ per_second: calls_per_second, ...figures });

@@ -1,8 +1,10 @@
-/** The cases in which the leader of one partition fails, or is moved, while a client writes to it. */
+/** Benchmark cases in which a partition leader fails or transfers leadership while a client is producing. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { failoverRounds } from '../lib/failover-rounds.mjs';
 
-/** How long a silent leader stays silent after the next one took over, in milliseconds. */
+/**
+ * Time for which an unresponsive leader stays unresponsive after the new leader has taken over, in milliseconds.
+ */
 const SILENCE_MS = 300;
 
 /** @typedef {import('../lib/failover-rounds.mjs').Fault} Fault */
@@ -34,7 +36,7 @@ const GRACEFUL = {
   name: 'graceful',
   what: 'SIGTERM of the leader',
   planned: true,
-  extra: { stop_ms: 'SIGTERM until the process was gone' },
+  extra: { stop_ms: 'SIGTERM to process exit' },
   inject({ processes, leader }) {
     const gone = processes.kill(leader, 'SIGTERM');
     const atMs = performance.now();
@@ -46,21 +48,21 @@ const GRACEFUL = {
 /** @type {Fault} */
 const REQUESTED = {
   name: 'requested',
-  what: 'PartitionFailover of a live leader',
+  what: 'PartitionFailover of a healthy leader',
   planned: true,
   extra: {
-    failover_ms: 'failover_ms, as the broker says',
-    call_ms: 'the call as its caller sees it',
+    failover_ms: 'failover_ms reported by the broker',
+    call_ms: 'PartitionFailover latency at the client',
   },
   inject({ observer, ref, leader }) {
     const atMs = performance.now();
     const moved = observer.partitionFailover({ ...ref, failedLeader: leader }).then((result) => {
       return { ...result, callMs: performance.now() - atMs };
     });
-    moved.catch(() => undefined); // Seen by over().
+    moved.catch(() => undefined); // `over` reports the rejection.
     const over = async () => {
       const { failoverMs, callMs, outcome } = await moved;
-      if (outcome !== 'MOVED') throw new Error(`a failover ended as ${outcome}`);
+      if (outcome !== 'MOVED') throw new Error(`PartitionFailover returned ${outcome} instead of MOVED`);
       return { failover_ms: failoverMs, call_ms: callMs };
     };
     return { atMs, over };
@@ -70,7 +72,7 @@ const REQUESTED = {
 /** @type {Fault} */
 const HUNG_FSYNC = {
   name: 'hung-fsync',
-  what: "the leader's fdatasync hangs",
+  what: 'fdatasync stall on the leader',
   inject({ processes, leader }) {
     processes.hangDisk(leader);
     return { atMs: performance.now(), over: silence, undo: () => processes.freeDisk(leader) };
@@ -80,7 +82,7 @@ const HUNG_FSYNC = {
 /** @type {Fault} */
 const CUT_LINK = {
   name: 'cut-link',
-  what: 'the leader is cut off from both others',
+  what: 'network partition of the leader',
   inject({ processes, leader }) {
     processes.proxies.cut(leader);
     return { atMs: performance.now(), over: silence, undo: () => processes.proxies.heal() };

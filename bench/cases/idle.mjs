@@ -1,12 +1,15 @@
-/** The case `idle`: what thousands of partitions cost that nobody uses. */
+/** The `idle` benchmark case. Measures the overhead of thousands of idle partitions. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { createMany } from '../lib/many-partitions.mjs';
 
-/** Between the creation and what is measured, in milliseconds: late garbage collections, the last heartbeats. */
+/**
+ * Delay between topic creation and measurement in milliseconds, so that garbage collection and heartbeats can
+ * settle.
+ */
 const SETTLE_MS = 10_000;
 
 /**
- * CPU time and memory of each broker, and what all brokers say to each other, which a proxy counts.
+ * Measures the CPU time and memory of each broker, and the inter-broker traffic that passes through the proxies.
  *
  * @type {import('../lib/context.mjs').Case}
  */
@@ -14,11 +17,11 @@ export const idle = {
   brokers: { balanced: false, proxied: true },
   async run({ processes, seconds, partitions, progress }) {
     const empty = await watch(processes, Math.min(10, seconds / 2));
-    progress(`idle: ${partitions} partitions are created`);
+    progress(`idle: creating ${partitions} partitions`);
     const client = await processes.client();
     await createMany(client, 'idle', partitions);
     await pause(SETTLE_MS);
-    progress('idle: nothing happens');
+    progress('idle: measuring the idle cluster');
     const full = await watch(processes, seconds / 2);
     return {
       rows: [...rowsOf('no partitions', empty), ...rowsOf(`${partitions} idle partitions`, full)],
@@ -60,6 +63,6 @@ function rowsOf(what, { brokers, kb_per_second, per_second }) {
     what: `${what}: broker ${id}`,
     ...figures,
   }));
-  const between = `${what}: all that brokers say to each other, in packets and kB`;
+  const between = `${what}: total inter-broker traffic, in packets and kB`;
   return [...each, { case: 'idle', what: between, per_second, kb_per_second }];
 }

@@ -1,4 +1,4 @@
-/** The case `latency`: how long one record takes when nothing else is on the way. */
+/** The `latency` benchmark case. Measures produce latency with a single record in flight. */
 import { closedLoop } from '../lib/closed-loop.mjs';
 import { withCpu } from '../lib/cpu.mjs';
 import { medianOfRuns } from '../lib/stats.mjs';
@@ -6,14 +6,16 @@ import { createTopic } from '../lib/topic.mjs';
 
 const RUNS = 3;
 const VALUE_BYTES = 100;
-/** A new process of Node takes this long under load until it is as fast as it will be. */
+/** Warm-up time that a new Node process needs under load to reach its full speed. */
 const WARM_UP_SECONDS = 8;
 
 /**
- * What is timed is one `producer.send` (a stream that stays open), then one `client.produce` (a call each time), of one
- * record, acks=all, from the call to the resolved promise: encoding, the way to the leader, the leader's disk and a
- * follower's (at least one fdatasync each, in parallel), and the way back. One in flight, so nothing is batched and
- * nothing queues. Each figure is the median over three runs.
+ * Measures the latency of producing one record with acks=all, first with `producer.send` (a long-lived stream) and
+ * then with `client.produce` (a unary call).
+ *
+ * The latency covers encoding, the round trip to the leader, and the parallel fdatasync on the leader and a
+ * follower. Only one record is in flight, so there is no batching or queueing. Each result is the median of three
+ * runs.
  *
  * @param {import('../lib/context.mjs').Context} context
  */
@@ -28,7 +30,7 @@ export async function latency({ processes, seconds, progress }) {
   ];
   const rows = [];
   for (const { name, call } of ways) {
-    progress(`latency of one record, ${name}, 1 in flight`);
+    progress(`latency: ${name}, 1 record in flight`);
     await closedLoop({ inFlight: 1, seconds: WARM_UP_SECONDS, call });
     const runs = [];
     for (let run = 0; run < RUNS; run += 1) {

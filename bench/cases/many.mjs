@@ -1,4 +1,4 @@
-/** The case `many`: a broker of three is killed while it leads a third of thousands of partitions. */
+/** The `many` benchmark case. Kills one of three brokers while it leads a third of several thousand partitions. */
 import { setTimeout as pause } from 'node:timers/promises';
 import {
   allInSync,
@@ -13,29 +13,32 @@ import { percentile, summary } from '../lib/stats.mjs';
 
 const TOPIC = 'many';
 
-/** Time for all kills in milliseconds; when they need more, fewer are measured and it is said. */
+/**
+ * Time limit for all kills in milliseconds. If it is exceeded, the remaining kills are skipped and the report says
+ * so.
+ */
 const BUDGET_MS = 300_000;
 
-/** Between the last work of the brokers and what is measured, in milliseconds. */
+/** Delay before each kill that lets the brokers finish their pending work, in milliseconds. */
 const SETTLE_MS = 2_000;
 
 /**
- * Kills each broker once, the last one first. What is measured is one write to each partition that it led, begun
- * at the kill by a client that knew the leaders, and for comparison the same writes just before, with nobody killed.
+ * Kills each broker once, in reverse order. After each kill, a client with cached leader metadata writes one record
+ * to every partition that the broker led. The same writes are timed just before the kill as a baseline.
  *
  * @type {import('../lib/context.mjs').Case}
  */
 export const many = {
   brokers: { balanced: false },
   async run({ processes, partitions, progress }) {
-    progress('many: the partitions are created');
+    progress('many: creating the partitions');
     const client = await processes.client();
     const createdMs = await createMany(client, TOPIC, partitions);
     const rounds = [];
     const endMs = performance.now() + BUDGET_MS;
     for (const broker of processes.ids.toReversed()) {
       if (performance.now() > endMs) break;
-      progress(`many: ${broker} is killed`);
+      progress(`many: killing ${broker}`);
       rounds.push(await killOne(processes, client, broker, partitions));
       await leadAsCreated(client, TOPIC);
       await allInSync(client, TOPIC, partitions);
@@ -43,7 +46,7 @@ export const many = {
     const written = rounds.flatMap((round) => [...round.calm, ...round.written]);
     const verified = await verifyWritten(client, TOPIC, written);
     const missing = processes.ids.length - rounds.length;
-    const notes = missing > 0 ? [`many: time for ${rounds.length} kills only`] : [];
+    const notes = missing > 0 ? [`many: reached the time limit after ${rounds.length} kills`] : [];
     return { rows: rowsOf(createdMs, rounds), verified, notes };
   },
 };
@@ -74,7 +77,7 @@ async function killOne(processes, client, broker, partitions) {
 }
 
 /**
- * When each partition's leader had committed in its term, as the brokers say, since the kill.
+ * Returns, for each partition, the time from the kill to the new leader's first commit, as reported by the brokers.
  *
  * @param {import('../lib/many-partitions.mjs').Client} client
  * @param {readonly number[]} numbers
@@ -115,22 +118,22 @@ function rowsOf(createdMs, rounds) {
   return [
     {
       case: 'many',
-      what: 'kill -9 of a broker to the next acknowledged write, of each partition that it led',
+      what: 'kill -9 of a broker to the next acknowledged write, per partition that it led',
       ...summary(rounds.flatMap(({ writableMs }) => writableMs)),
       failed_calls: rounds.reduce((sum, { failedCalls }) => sum + failedCalls, 0),
       runs,
     },
-    { case: 'many', what: 'the last partition of each kill', ...summary(last) },
+    { case: 'many', what: 'slowest partition of each kill', ...summary(last) },
     {
       case: 'many',
-      what: 'brokers: until the next leader of each partition committed',
+      what: "brokers: kill to the new leader's first commit, per partition",
       ...summary(rounds.flatMap(({ led_ms }) => led_ms)),
     },
     {
       case: 'many',
-      what: 'the same writes with nobody killed (what the client and the brokers need for them)',
+      what: 'baseline: one write per partition without a kill',
       ...summary(rounds.flatMap(({ calmMs }) => calmMs)),
     },
-    { case: 'many', what: 'creation until all partitions were in sync', ...summary([createdMs]) },
+    { case: 'many', what: 'topic creation to all replicas in sync', ...summary([createdMs]) },
   ];
 }

@@ -1,4 +1,7 @@
-/** The case `memory`: full load with a follower that is stopped and a consumer that does not read. Is memory bounded? */
+/**
+ * The `memory` benchmark case. Checks whether broker memory grows under full load with a paused follower and a
+ * stalled consumer.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { BellwetherError } from '../../dist/src/client/index.js';
 import { allInSync, partitionsOf } from '../lib/many-partitions.mjs';
@@ -10,30 +13,33 @@ const TOPIC = 'memory';
 const PARTITIONS = 6;
 const VALUE_BYTES = 1000;
 
-/** Records of one `sendAll`, and such calls under way. */
+/** Number of records per `sendAll` call. `CALLS` is the number of concurrent calls. */
 const RECORDS_PER_CALL = 500;
 const CALLS = 16;
 
-/** Pause after a call that failed, in milliseconds. */
+/** Backoff after a failed call, in milliseconds. */
 const FAILED_PAUSE_MS = 50;
 
-/** What each replica of a partition keeps; the load of a few seconds more stands between two looks of retention. */
+/** Retention size of each partition. A replica can exceed it by the data written between two retention checks. */
 const RETENTION_BYTES = 256 * 1024 * 1024;
 const SEGMENT_BYTES = 32 * 1024 * 1024;
 const RETENTION_CHECK_MS = 2000;
 
-/** It leads nothing, and its process is stopped from and until these shares of the run. */
+/**
+ * The broker that leads no partitions. It is paused from `STOPPED_FROM` to `STOPPED_UNTIL`, as fractions of the
+ * run.
+ */
 const FOLLOWER = 'n3';
 const STOPPED_FROM = 0.4;
 const STOPPED_UNTIL = 0.6;
 
-/** Pause between two looks whether it is in sync again, in seconds. */
+/** Interval for polling whether the follower has rejoined the in-sync replicas, in seconds. */
 const LOOK_SECONDS = 0.5;
 
-/** The run ends early when the disk has less room than this, in bytes. */
+/** Minimum free disk space in bytes. The run stops early if less is available. */
 const FREE_BYTES_MIN = 5_000_000_000;
 
-/** What a broker may take, in MiB. */
+/** Threshold above which the report flags a broker's resident memory, in MiB. The broker does not enforce it. */
 const RESIDENT_MIB_MAX = 512;
 
 /** @type {import('../lib/context.mjs').Case} */
@@ -49,7 +55,7 @@ export const memory = {
     const sampler = new ResourceSampler(processes, folder, ({ freeBytes }) => {
       if (freeBytes < FREE_BYTES_MIN) endOfRun.abort();
     });
-    progress(`memory: full load for ${seconds} s, ${FOLLOWER} stopped in the middle`);
+    progress(`memory: running full load for ${seconds} s; ${FOLLOWER} is paused in the middle of the run`);
     const follower = stopFollower({ processes, client, seconds, signal: endOfRun.signal });
     const load = await send(client.producer(), seconds, endOfRun.signal);
     const inSyncAgain = await follower;
@@ -63,8 +69,7 @@ export const memory = {
         loadRow(load),
         ...processes.ids.map((id) => {
           const stopped = [STOPPED_FROM, STOPPED_UNTIL].map((share) => `${Math.round(share * seconds)} s`);
-          const what =
-            id === FOLLOWER ? `broker ${id}, stopped from ${stopped.join(' to ')}` : `broker ${id}`;
+          const what = id === FOLLOWER ? `broker ${id}, paused from ${stopped.join(' to ')}` : `broker ${id}`;
           return brokerRow(what, id, samples, seconds);
         }),
       ],
@@ -82,8 +87,8 @@ export const memory = {
 /** @param {number | undefined} seconds */
 function inSyncNote(seconds) {
   return seconds === undefined
-    ? `memory: ${FOLLOWER} was not in sync again by the end`
-    : `memory: ${FOLLOWER} was in sync again ${seconds.toFixed(1)} s after it went on, under the load`;
+    ? `memory: ${FOLLOWER} had not caught up by the end of the run`
+    : `memory: ${FOLLOWER} caught up under load ${seconds.toFixed(1)} s after it was resumed`;
 }
 
 /**
@@ -108,7 +113,7 @@ async function createTopic(client) {
   const config = { retention_bytes: RETENTION_BYTES, segment_bytes: SEGMENT_BYTES };
   await client.admin.createTopic(TOPIC, { partitions: PARTITIONS, replicationFactor: 3, config });
   await allInSync(client, TOPIC, PARTITIONS);
-  await until(`${FOLLOWER} leads nothing`, async () => {
+  await until(`${FOLLOWER} leads no partitions`, async () => {
     const led = (await partitionsOf(client, TOPIC)).filter(({ leader }) => leader === FOLLOWER);
     for (const { partition, replicas } of led) {
       const others = replicas.filter((id) => id !== FOLLOWER);
@@ -122,9 +127,9 @@ async function createTopic(client) {
 }
 
 /**
- * A consumer of all partitions that has begun, and asks for nothing more: every stream of a broker to it fills up.
+ * Starts a consumer of all partitions and then stops reading from it, so that its Consume streams fill up.
  *
- * @param {Client} client One that nobody else uses.
+ * @param {Client} client A client that is used only for this consumer.
  */
 async function stopReading(client) {
   const partitions = Array.from({ length: PARTITIONS }, (_, partition) => ({ topic: TOPIC, partition }));
@@ -135,11 +140,11 @@ async function stopReading(client) {
 }
 
 /**
- * As fast as the SDK's producer does it; a call that fails is counted, and the next one follows.
+ * Produces records as fast as the SDK producer allows. Failed calls are counted and do not stop the load.
  *
  * @param {import('../../dist/src/client/index.js').Producer} producer
  * @param {number} seconds
- * @param {AbortSignal} signal Ends it early.
+ * @param {AbortSignal} signal Stops the load early.
  */
 async function send(producer, seconds, signal) {
   const records = Array.from({ length: RECORDS_PER_CALL }, () => ({ value: Buffer.alloc(VALUE_BYTES, 'v') }));
@@ -167,14 +172,14 @@ async function send(producer, seconds, signal) {
 }
 
 /**
- * Stops the follower for its part of the run. Resolves with how long it needed then to be in sync again, in seconds;
- * undefined when it was not by the end of the run.
+ * Pauses the follower for part of the run. Resolves with the number of seconds that it then needed to catch up, or
+ * with undefined if it had not caught up by the end of the run.
  *
  * @param {object} options
  * @param {import('../lib/broker-processes.mjs').BrokerProcesses} options.processes
  * @param {Client} options.client
  * @param {number} options.seconds
- * @param {AbortSignal} options.signal Of an early end.
+ * @param {AbortSignal} options.signal Aborted if the run stops early.
  */
 async function stopFollower({ processes, client, seconds, signal }) {
   if (!(await rested(seconds * STOPPED_FROM, signal))) return undefined;
@@ -193,9 +198,11 @@ async function stopFollower({ processes, client, seconds, signal }) {
 }
 
 /**
+ * Sleeps for `seconds`.
+ *
  * @param {number} seconds
  * @param {AbortSignal} signal
- * @returns {Promise<boolean>} False when it was ended early.
+ * @returns {Promise<boolean>} False if the sleep was aborted.
  */
 function rested(seconds, signal) {
   return pause(seconds * 1000, true, { signal }).catch(() => false);

@@ -1,4 +1,4 @@
-/** The case `produce`: how many records a second one partition takes from one client. */
+/** The `produce` benchmark case. Measures the throughput of one client that produces to one partition. */
 import { closedLoop } from '../lib/closed-loop.mjs';
 import { withCpu } from '../lib/cpu.mjs';
 import { medianOfRuns } from '../lib/stats.mjs';
@@ -6,10 +6,10 @@ import { createTopic } from '../lib/topic.mjs';
 
 const RUNS = 3;
 
-/** Before the first run: connections, leader, and code that is compiled while it runs. In seconds. */
+/** Warm-up time for connection setup, leader discovery and JIT compilation, in seconds. */
 const WARM_UP_SECONDS = 0.75;
 
-/** What is measured: small and large records, as an application with and without batching sends them. */
+/** Workloads to measure: small and large records, with and without batching. */
 export const LOADS = [
   { name: '100b-batched', valueBytes: 100, recordsPerCall: 100, inFlight: 16 },
   { name: '1kb-batched', valueBytes: 1000, recordsPerCall: 100, inFlight: 16 },
@@ -29,7 +29,7 @@ export async function produce({ processes, seconds, progress }) {
     );
     rows.push({
       case: 'produce',
-      what: `${load.valueBytes} B, ${load.recordsPerCall} a call, ${load.inFlight} calls in flight`,
+      what: `${load.valueBytes} B, ${load.recordsPerCall} per call, ${load.inFlight} calls in flight`,
       ...medianOfRuns(runs),
     });
   }
@@ -37,10 +37,10 @@ export async function produce({ processes, seconds, progress }) {
 }
 
 /**
- * Puts one load on a topic of its own, after a warm-up once for each of `seconds`.
+ * Runs a workload against a new topic: a warm-up, followed by one measured run for each duration in `seconds`.
  *
- * acks=all: a call is answered when two of three brokers have its records on disk (fdatasync). MB/s
- * counts 10^6 bytes of values. The latencies are those of a whole call.
+ * The workload uses acks=all, so a call completes when two of the three brokers have fsynced its records. MB/s
+ * counts 10^6 bytes of record values. Latency is measured per call.
  *
  * @param {import('../lib/broker-processes.mjs').BrokerProcesses} processes
  * @param {(typeof LOADS)[number]} load
@@ -71,7 +71,7 @@ export async function runLoad(processes, load, seconds) {
   }
   const { highWatermark } = await client.fetch(ref, acknowledged, { maxRecords: 1 });
   if (highWatermark !== acknowledged) {
-    throw new Error(`${acknowledged} records were acknowledged, the log ends at ${highWatermark}`);
+    throw new Error(`${acknowledged} records were acknowledged, but the high watermark is ${highWatermark}`);
   }
   return runs;
 }

@@ -1,4 +1,4 @@
-/** The case `quiet-load`: full load and no fault, under which nobody must be elected. */
+/** The `quiet-load` benchmark case. Checks that full load without faults causes no elections. */
 import { closedLoop } from '../lib/closed-loop.mjs';
 import { createMany, partitionsOf } from '../lib/many-partitions.mjs';
 
@@ -9,8 +9,8 @@ const RECORDS_PER_CALL = 100;
 const IN_FLIGHT = 48;
 
 /**
- * Batches for three partitions, one led by each broker, with as many calls in flight as keep the machine busy; and
- * the terms of all partitions and of the cluster metadata before and after.
+ * Saturates the machine with batches for three partitions, one led by each broker. Counts elections by comparing
+ * the terms of the partitions and the metadata group before and after the load.
  *
  * @type {import('../lib/context.mjs').Case}
  */
@@ -24,7 +24,7 @@ export const quietLoad = {
       if (msg === 'peer is down') suspicions += 1;
     });
     const before = await termsOf(client);
-    progress(`quiet-load: ${seconds} s`);
+    progress(`quiet-load: running for ${seconds} s`);
     const value = Buffer.alloc(VALUE_BYTES, 'v');
     const records = Array.from({ length: RECORDS_PER_CALL }, () => ({ value }));
     let calls = 0;
@@ -39,7 +39,7 @@ export const quietLoad = {
     deaf();
     const elections = after.reduce((sum, term, i) => sum + term - (before[i] ?? 0), 0);
     const perSecond = calls_per_second * RECORDS_PER_CALL;
-    const what = `${VALUE_BYTES} B, ${RECORDS_PER_CALL} a call, ${IN_FLIGHT} calls in flight, ${PARTITIONS} leaders`;
+    const what = `${VALUE_BYTES} B, ${RECORDS_PER_CALL} per call, ${IN_FLIGHT} calls in flight, ${PARTITIONS} leaders`;
     return {
       rows: [
         {
@@ -52,14 +52,14 @@ export const quietLoad = {
         },
       ],
       notes: [
-        `quiet-load: ${elections} elections in ${seconds} s, and none may be; ${suspicions} times a peer was taken for down`,
+        `quiet-load: ${elections} elections in ${seconds} s (expected 0); a peer was reported down ${suspicions} times`,
       ],
     };
   },
 };
 
 /**
- * Of the metadata's group and of each partition.
+ * Returns the current term of the metadata group and of each partition.
  *
  * @param {import('../../dist/src/client/index.js').BellwetherClient} client
  */

@@ -1,13 +1,15 @@
-/** The case in which connections between brokers are reset, and nobody has failed: every change of leader is for nothing. */
+/**
+ * The `resets` benchmark case. Resets the connections between healthy brokers, which should cause no leader change.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { longestGap, summary } from '../lib/stats.mjs';
 import { SteadyWriter } from '../lib/steady-writer.mjs';
 import { allInSync, createTopic } from '../lib/topic.mjs';
 
-/** Writers beside the one that is measured, each with a partition of its own. */
+/** Number of background writers in addition to the measured writer. Each writes to its own partition. */
 const LOAD_WRITERS = 8;
 
-/** From one reset to the next in milliseconds: a stream that breaks again sooner gets no grace. */
+/** Interval between resets in milliseconds. A stream that breaks again sooner gets no reconnection grace period. */
 const SPACING_MS = 1_200;
 
 /** @type {import('../lib/context.mjs').Case} */
@@ -24,7 +26,7 @@ export const resets = {
     await pause(SPACING_MS);
     const gaps = [];
     for (let round = 0; round < rounds; round += 1) {
-      progress(`resets ${round + 1} of ${rounds}`);
+      progress(`resets: round ${round + 1} of ${rounds}`);
       const { leader } = await observer.partitionLeader(ref);
       const before = writer.acknowledged.length;
       processes.proxies.reset(leader);
@@ -40,12 +42,12 @@ export const resets = {
       rows: [
         {
           case: 'resets',
-          what: "longest gap between two writes around a reset of all the leader's connections to brokers",
+          what: "longest gap between writes when all of the leader's peer connections are reset",
           ...summary(gaps),
           failed_calls: writers.reduce((sum, { failures }) => sum + failures.length, 0),
         },
       ],
-      notes: [`resets: ${changes} changes of leader in ${writers.length} partitions, each for nothing`],
+      notes: [`resets: ${changes} unnecessary leader changes in ${writers.length} partitions`],
       verified: await writer.verify(),
     };
   },

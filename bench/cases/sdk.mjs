@@ -1,18 +1,23 @@
-/** The case `sdk`: how fast the SDK's producer sends, and its consumer reads. */
+/** The `sdk` benchmark case. Measures the throughput of the SDK's producer and consumer. */
 import { percentile } from '../lib/stats.mjs';
 import { until } from '../lib/until.mjs';
 
 const RUNS = 3;
 
-/** Each load before the first round, in seconds: connections, and code that is compiled while it runs. */
+/** Warm-up time per workload for connection setup and JIT compilation, in seconds. */
 const WARM_UP_SECONDS = 1;
 
-/** Records of one `sendAll`; bytes of values under way, a quarter of what the producer buffers; calls at most. */
+/**
+ * Number of records per `sendAll` call. The number of concurrent calls is limited by `CALLS_MAX` and by
+ * `BYTES_UNDER_WAY`, which is a quarter of the producer buffer.
+ */
 const RECORDS_PER_CALL = 500;
 const BYTES_UNDER_WAY = 8_000_000;
 const CALLS_MAX = 64;
 
-/** Those with the same size stand side by side: what is compared is measured close together. */
+/**
+ * Workloads to measure. Those with the same record size are adjacent, so that compared results are close in time.
+ */
 const LOADS = [
   { valueBytes: 100, partitions: 1 },
   { valueBytes: 100, partitions: 100 },
@@ -20,7 +25,9 @@ const LOADS = [
   { valueBytes: 1000, partitions: 100 },
 ];
 
-/** The size that is read back: with 100 B, records are few bytes and the client's own work is all there is. */
+/**
+ * Record size for the consumer workloads. With 100 B records, the result would reflect only the client's CPU time.
+ */
 const READ_VALUE_BYTES = 1000;
 
 /**
@@ -29,14 +36,14 @@ const READ_VALUE_BYTES = 1000;
  * @property {number} partitions
  * @property {string} topic
  * @property {import('../../dist/src/client/index.js').Producer} producer
- * @property {number[]} sent Records a second, of each round.
- * @property {number[]} read The same, of its reading.
+ * @property {number[]} sent Producer throughput of each round, in records per second.
+ * @property {number[]} read Consumer throughput of each round, in records per second.
  */
 
 /**
- * acks=all, idempotent, the options' defaults, records without keys. What is counted is acknowledged: two of three
- * brokers have it on disk. Every round has each load once, and begins with another one. Then the partitions of the
- * loads of 1 KB are read from their beginning, each record decoded, in rounds as well.
+ * Measures an idempotent producer with default options, acks=all and no record keys. Only acknowledged records are
+ * counted. Each round runs every workload once and starts with a different one. A consumer then reads and decodes
+ * the topics with 1 KB records from the start, also in rounds.
  *
  * @param {import('../lib/context.mjs').Context} context
  */
@@ -46,7 +53,7 @@ export async function sdk({ processes, seconds, progress }) {
   const loads = [];
   for (const { valueBytes, partitions } of LOADS) {
     const topic = `sdk-${valueBytes}-${partitions}`;
-    progress(`sdk ${topic}: warm-up`);
+    progress(`sdk ${topic}: warming up`);
     await createTopic(client, topic, partitions);
     const load = { valueBytes, partitions, topic, producer: client.producer() };
     await send({ ...load, seconds: WARM_UP_SECONDS });
@@ -57,7 +64,7 @@ export async function sdk({ processes, seconds, progress }) {
   });
   for (const { producer } of loads) await producer.close();
   const readBack = loads.filter(({ valueBytes }) => valueBytes === READ_VALUE_BYTES);
-  // As for the producers: code that is compiled while it runs.
+  // Warm up the consumer so that JIT compilation does not affect the results.
   for (const { topic, partitions } of readBack) await readAll(client, topic, partitions);
   await inRounds('sdk consumer', readBack, progress, async ({ topic, partitions, read }) => {
     read.push(await readAll(client, topic, partitions));
@@ -78,7 +85,7 @@ export async function sdk({ processes, seconds, progress }) {
 }
 
 /**
- * Calls `measure` with each load once a round, and begins each round with another load.
+ * Calls `measure` once per workload in each round, and rotates the order of the workloads between rounds.
  *
  * @template T
  * @param {string} what
@@ -97,12 +104,13 @@ async function inRounds(what, loads, progress, measure) {
 }
 
 /**
- * What 100 partitions reach of what one does: the ratio of the medians, and the ratios within each round.
+ * Returns a note that compares the throughput of 100 partitions with that of one partition, as the ratio of the
+ * medians and as the ratio within each round.
  *
  * @template {{ readonly partitions: number }} T
  * @param {string} what
- * @param {readonly T[]} loads One of them with one partition, one with many.
- * @param {(load: T) => readonly number[]} runsOf Records a second.
+ * @param {readonly T[]} loads One workload with a single partition and one with many partitions.
+ * @param {(load: T) => readonly number[]} runsOf Returns the records per second of each round.
  */
 function ratioNote(what, loads, runsOf) {
   const runs = (/** @type {boolean} */ one) =>
@@ -110,7 +118,7 @@ function ratioNote(what, loads, runsOf) {
   const [single, many] = [runs(true), runs(false)];
   const ofMedians = percentile(many, 50) / percentile(single, 50);
   const byRound = many.map((rate, round) => (rate / (single[round] ?? Number.NaN)).toFixed(2));
-  return `sdk ${what}: 100 partitions reach ${ofMedians.toFixed(2)} of one partition (by round: ${byRound.join(', ')})`;
+  return `sdk ${what}: throughput with 100 partitions is ${ofMedians.toFixed(2)} times that with one (per round: ${byRound.join(', ')})`;
 }
 
 /**
@@ -132,7 +140,7 @@ async function createTopic(client, topic, partitions) {
  * @param {string} load.topic
  * @param {number} load.valueBytes
  * @param {number} load.seconds
- * @returns {Promise<number>} Records a second.
+ * @returns {Promise<number>} Acknowledged records per second.
  */
 export async function send({ producer, topic, valueBytes, seconds }) {
   const records = Array.from({ length: RECORDS_PER_CALL }, () => ({ value: Buffer.alloc(valueBytes, 'v') }));
@@ -167,7 +175,7 @@ async function readAll(client, topic, partitions) {
 /**
  * @param {string} what
  * @param {{ readonly valueBytes: number, readonly partitions: number }} load
- * @param {readonly number[]} runs Records a second.
+ * @param {readonly number[]} runs Throughput of each run, in records per second.
  */
 function row(what, { valueBytes, partitions }, runs) {
   const perSecond = percentile(runs, 50);

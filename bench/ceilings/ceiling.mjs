@@ -1,23 +1,26 @@
-/** Owns the shape of a ceiling: one thing alone, that nothing built on it can beat. */
+/**
+ * Types for ceilings. A ceiling measures one component in isolation, which gives an upper bound for the code that
+ * uses it.
+ */
 
 /**
  * @typedef {object} Ceiling
  * @property {string} what
- * @property {string} bounds What of Bellwether it is the ceiling of.
- * @property {(seconds: number) => Promise<Figures>} run Measures for this many seconds.
+ * @property {string} bounds The Bellwether operation for which this measurement is an upper bound.
+ * @property {(seconds: number) => Promise<Figures>} run Runs the measurement for the given number of seconds.
  */
 
 /**
  * @typedef {object} Figures
- * @property {number} [mb_per_second] 10^6 bytes.
- * @property {number} [per_second] Writes, calls, or batches.
+ * @property {number} [mb_per_second] Throughput in units of 10^6 bytes.
+ * @property {number} [per_second] Number of writes, calls or batches per second.
  * @property {number} [p50_ms]
  * @property {number} [p99_ms]
- * @property {number} [us_each] CPU-bound work: microseconds for one.
+ * @property {number} [us_each] Microseconds per operation, for CPU-bound work.
  */
 
 /**
- * Ceilings that share something.
+ * Measurements that share a resource, such as a file or a server process.
  *
  * @typedef {object} Group
  * @property {readonly Ceiling[]} ceilings
@@ -27,9 +30,9 @@
 export const KIB = 1024;
 
 /**
- * A size as the tables say it.
+ * Formats a size in KiB or MiB for the report.
  *
- * @param {number} bytes A whole number of KiB.
+ * @param {number} bytes A multiple of 1 KiB.
  */
 export function sizeName(bytes) {
   return bytes % (KIB * KIB) === 0 ? `${bytes / KIB / KIB} MiB` : `${bytes / KIB} KiB`;

@@ -1,4 +1,7 @@
-/** What encoding and decoding take on one core: record batches, their checksum, and the message that replicates them. */
+/**
+ * Measures the single-core cost of encoding and decoding record batches, CRC-32C checksums and AppendEntries
+ * messages.
+ */
 import { setImmediate as turn } from 'node:timers/promises';
 import { RaftServiceService } from '../../dist/gen/bellwether/raft/v1/raft_service.js';
 import { crc32c } from '../../dist/src/base/crc32c.js';
@@ -11,7 +14,7 @@ const RECORDS = 100;
 const VALUE_BYTES = 100;
 const CHECKED_BYTES = 256 * KIB;
 
-/** Between two looks at the clock, in milliseconds at most: a call takes microseconds. */
+/** Number of calls between clock reads. Each call takes only microseconds. */
 const CALLS_PER_LOOK = 16;
 
 const LIMITS = { batchBytesMax: 1024 * KIB, recordsMax: RECORDS };
@@ -36,14 +39,14 @@ export async function codec() {
         valueBytes,
         () => encodeRecordBatch(records).length,
       ),
-      ceiling(`check a batch of ${name}`, 'the leader', valueBytes, () => {
+      ceiling(`validate a batch of ${name}`, 'the leader', valueBytes, () => {
         return validateRecordBatch(batch, LIMITS).ok ? 1 : 0;
       }),
       ceiling(`decode a batch of ${name}`, 'the consumer', valueBytes, () => decodeRecordBatch(batch).length),
       ceiling('CRC-32C of 256 KiB', 'producer, leader and consumer', CHECKED_BYTES, () => crc32c(checked)),
       ceiling(
         `ts-proto: AppendEntries with ${name}, encode`,
-        'the leader, once a follower',
+        'the leader, once per follower',
         valueBytes,
         () => {
           return requestSerialize(append).length;
@@ -67,8 +70,9 @@ function appendOf(payload) {
 /**
  * @param {string} what
  * @param {string} bounds
- * @param {number} bytes Of one call: those of the values, as everywhere.
- * @param {() => number} call Its result is used, so that no compiler drops the work.
+ * @param {number} bytes Bytes of record values that one call processes.
+ * @param {() => number} call The operation to measure. Its result is used so that the compiler cannot eliminate the
+ * call.
  * @returns {import('./ceiling.mjs').Ceiling}
  */
 function ceiling(what, bounds, bytes, call) {
@@ -86,7 +90,7 @@ function ceiling(what, bounds, bytes, call) {
         calls += CALLS_PER_LOOK;
       }
       const tookMs = performance.now() - startMs;
-      if (sum === 0) throw new Error(`${what}: it did nothing`);
+      if (sum === 0) throw new Error(`${what}: the measured operation always returned 0`);
       const perSecond = (calls * 1000) / tookMs;
       return { mb_per_second: (perSecond * bytes) / 1e6, per_second: perSecond, us_each: 1e6 / perSecond };
     },

@@ -1,4 +1,4 @@
-/** What the disk does alone, and what the journal makes of it: append and fdatasync, one after the other. */
+/** Measures sequential writes, each followed by fdatasync, on a plain file and through the journal. */
 import { join } from 'node:path';
 import { createNodeFileSystem } from '../../dist/src/storage/fs/node-file-system.js';
 import { closedLoop } from '../lib/closed-loop.mjs';
@@ -7,7 +7,10 @@ import { KIB, sizeName } from './ceiling.mjs';
 
 const SIZES = [4 * KIB, 64 * KIB, 1024 * KIB];
 
-/** The bare file is written over from its start again when it is full: no size and no block is to be made durable. */
+/**
+ * Size of the plain file. Writes wrap around at the end, so fdatasync never has to persist a new file size or block
+ * allocation.
+ */
 const FILE_BYTES = 64 * 1024 * KIB;
 
 /** @param {string} folder @returns {Promise<import('./ceiling.mjs').Group>} */
@@ -25,8 +28,8 @@ export async function disk(folder) {
       at = (at + bytes) % FILE_BYTES;
     };
     return {
-      what: `bare file: write and fdatasync of ${sizeName(bytes)}, written over`,
-      bounds: bytes === 4 * KIB ? 'one acknowledgement alone' : 'the journal',
+      what: `plain file: overwrite and fdatasync ${sizeName(bytes)}`,
+      bounds: bytes === 4 * KIB ? 'single-record latency' : 'journal throughput',
       run: (/** @type {number} */ seconds) => onDisk(bytes, seconds, call),
     };
   });
@@ -42,9 +45,8 @@ export async function journal(folder) {
     }),
   );
   const ceilings = journals.map(({ bytes, load }) => ({
-    what: `journal: an entry of ${sizeName(bytes)}, on disk`,
-    bounds:
-      bytes === 4 * KIB ? 'one acknowledgement alone' : 'records a broker can take: leader and follower each',
+    what: `journal: append and fsync a ${sizeName(bytes)} entry`,
+    bounds: bytes === 4 * KIB ? 'single-record latency' : 'write throughput of a leader or follower',
     run: (/** @type {number} */ seconds) => onDisk(bytes, seconds, load.append),
   }));
   return {
@@ -56,7 +58,7 @@ export async function journal(folder) {
 }
 
 /**
- * @param {number} bytes Of one call.
+ * @param {number} bytes Bytes that one call writes.
  * @param {number} seconds
  * @param {() => Promise<void>} call
  * @returns {Promise<import('./ceiling.mjs').Figures>}

@@ -1,4 +1,7 @@
-/** The process at the other end: a broker's gRPC server, with its options and windows, and a service of bare bytes. */
+/**
+ * Server process for the gRPC measurements. It serves raw bytes with the broker's gRPC options and flow-control
+ * windows.
+ */
 import { createGrpcServer } from '../../dist/src/rpc/grpc-server.js';
 import { HOST } from '../../dist/src/cli/launch/free-ports.js';
 import { BYTES_SERVICE, writeWhile } from './grpc-service.mjs';
@@ -30,5 +33,5 @@ server.server.addService(BYTES_SERVICE, {
 
 const port = await server.bind(`${HOST}:0`);
 process.send?.({ port });
-// The bench has ended, however it did.
+// Exit when the parent process disconnects or dies.
 process.once('disconnect', () => process.exit(0));

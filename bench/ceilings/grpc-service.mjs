@@ -1,4 +1,4 @@
-/** Owns the service between the two processes: bytes as they are, no protobuf, so that gRPC alone is measured. */
+/** Defines a gRPC service whose messages are raw bytes, so that the measurements exclude protobuf encoding. */
 
 const asBytes = (/** @type {Buffer} */ bytes) => bytes;
 
@@ -16,19 +16,21 @@ function method(name, requestStream, responseStream) {
 }
 
 export const BYTES_SERVICE = {
-  /** Answers what it is sent. */
+  /** Returns the request as the response. */
   echo: method('Echo', false, false),
-  /** Takes messages until the caller ends, and answers with how many bytes they had, in decimal digits. */
+  /**
+   * Reads messages until the client closes the stream, and returns the total number of bytes as a decimal string.
+   */
   push: method('Push', true, false),
-  /** Sends messages of the size that the request names, in decimal digits, until the call is cancelled. */
+  /** Streams messages until the call is cancelled. The request contains the message size as a decimal string. */
   pull: method('Pull', false, true),
 };
 
-/** What ends the wait of a writer: there is room, or nobody reads any more. */
+/** Stream events that wake a blocked writer: the buffer has drained, or the stream has closed. */
 const NEWS = ['drain', 'cancelled', 'error', 'close'];
 
 /**
- * Writes one message after the other for as long as `goesOn`, and waits whenever the stream is full.
+ * Writes `message` repeatedly while `goesOn` returns true, and waits whenever the stream applies backpressure.
  *
  * @param {import('node:events').EventEmitter & { write(message: Buffer): boolean }} stream
  * @param {Buffer} message

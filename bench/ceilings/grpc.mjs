@@ -1,4 +1,4 @@
-/** What grpc-js does alone between two processes of this machine: streams in both directions, and unary calls. */
+/** Measures grpc-js between two local processes: client streaming, server streaming and unary calls. */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -11,7 +11,7 @@ import { BYTES_SERVICE, writeWhile } from './grpc-service.mjs';
 
 const SERVER = fileURLToPath(new URL('grpc-server.mjs', import.meta.url));
 
-/** 64 KiB is what one call under moderate load carries, 256 KiB a full batch of the SDK's producer. */
+/** Message sizes: 64 KiB is a typical request under moderate load, and 256 KiB is a full SDK producer batch. */
 const MESSAGE_SIZES = [64 * KIB, 256 * KIB];
 
 const ECHO_BYTES = 100;
@@ -21,13 +21,13 @@ export async function stream() {
   const { client, close } = await connected();
   const ceilings = MESSAGE_SIZES.flatMap((bytes) => [
     {
-      what: `grpc-js stream to a server, ${sizeName(bytes)} a message`,
-      bounds: 'produce by one client; the entries to one follower',
+      what: `grpc-js client streaming, ${sizeName(bytes)} messages`,
+      bounds: 'one producer, or replication to one follower',
       run: (/** @type {number} */ seconds) => push(client, bytes, seconds),
     },
     {
-      what: `grpc-js stream from a server, ${sizeName(bytes)} a message`,
-      bounds: 'consume by one client',
+      what: `grpc-js server streaming, ${sizeName(bytes)} messages`,
+      bounds: 'one consumer',
       run: (/** @type {number} */ seconds) => pull(client, bytes, seconds),
     },
   ]);
@@ -40,7 +40,8 @@ export async function unary() {
   const message = Buffer.alloc(ECHO_BYTES, 'v');
   const ceilings = [1, 64].map((inFlight) => ({
     what: `grpc-js unary echo of ${ECHO_BYTES} B, ${inFlight} in flight`,
-    bounds: inFlight === 1 ? 'one record alone: the way to the leader and back' : 'records sent one a call',
+    bounds:
+      inFlight === 1 ? 'round trip to the leader for a single record' : 'throughput with one record per call',
     run: async (/** @type {number} */ seconds) => {
       const call = () => echo(client, message);
       const { calls_per_second, p50_ms, p99_ms } = await closedLoop({ inFlight, seconds, call });
@@ -50,7 +51,7 @@ export async function unary() {
   return { ceilings, close };
 }
 
-/** A server in a process of its own, and a client of it. */
+/** Starts the server in a child process and connects a client to it. */
 async function connected() {
   const child = fork(SERVER, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
   const [{ port }] = await once(child, 'message');
@@ -78,10 +79,10 @@ function echo(client, message) {
 }
 
 /**
- * What counts has arrived: the time is taken when the server has counted all of it.
+ * Measures client streaming throughput. The timer stops after the server has confirmed how many bytes it received.
  *
  * @param {Client} client
- * @param {number} bytes Of a message.
+ * @param {number} bytes Size of each message.
  * @param {number} seconds
  */
 async function push(client, bytes, seconds) {
@@ -106,7 +107,7 @@ async function push(client, bytes, seconds) {
 
 /**
  * @param {Client} client
- * @param {number} bytes Of a message.
+ * @param {number} bytes Size of each message.
  * @param {number} seconds
  */
 async function pull(client, bytes, seconds) {
@@ -119,7 +120,7 @@ async function pull(client, bytes, seconds) {
     responseDeserialize,
     Buffer.from(String(bytes)),
   );
-  call.on('error', () => undefined); // It ends by being cancelled.
+  call.on('error', () => undefined); // Cancelling the call below raises an error, which is expected.
   let received = 0;
   for await (const message of call) {
     received += message.length;

@@ -13,13 +13,15 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 
 /**
- * Kafka's own producer and consumer, kept warm between measurements. Reads "write TOPIC BYTES SECONDS", "alone TOPIC SECONDS",
- * "fill TOPIC BYTES COUNT" and "read TOPIC SECONDS", and answers each with one number: records a second, or the median time of a
- * record in milliseconds.
+ * A load generator that uses the Kafka Java producer and consumer. It keeps running between measurements so that the JVM stays warm.
+ *
+ * <p>It reads commands from standard input and prints one number for each. "write TOPIC BYTES SECONDS", "fill TOPIC BYTES COUNT" and
+ * "read TOPIC SECONDS" print records per second. "alone TOPIC SECONDS" prints the median latency in milliseconds with one record in
+ * flight.
  */
 public class Load {
   static final int PARTITIONS = 3;
-  /** Records at the end of a partition that are not read: a reader that asks for what is not there yet waits. */
+  /** Number of records to leave unread at the end of each partition, because a fetch at the log end would wait for new data. */
   static final int UNREAD = 4_000;
 
   static Properties properties(String brokers, String... settings) {

@@ -1,4 +1,4 @@
-/** Three brokers of Apache Kafka on loopback, as it is installed by Maven. */
+/** Installs Apache Kafka with Maven and runs a three-broker cluster on the loopback interface. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -10,7 +10,7 @@ const QUIET = '-Dorg.slf4j.simpleLogger.defaultLogLevel=error';
 const at = (/** @type {string} */ name) => fileURLToPath(new URL(name, import.meta.url));
 
 /**
- * Fetches Kafka, and compiles the load. Returns the class path of both.
+ * Downloads Kafka and compiles the load generator. Returns a class path that contains both.
  *
  * @param {string} folder
  */
@@ -71,7 +71,7 @@ export async function startKafka(folder, classPath) {
 }
 
 /**
- * Kafka's client, warm between its measurements.
+ * Starts the Java load generator. It keeps running between measurements so that its JVM stays warm.
  *
  * @param {string} classPath
  * @param {readonly string[]} bootstrap

@@ -1,5 +1,5 @@
 /**
- * Owns the brokers under measurement: processes of their own, as in production, each known by its pid.
+ * Starts and controls the brokers for a benchmark. Each broker runs in its own process, as it does in production.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -16,37 +16,39 @@ import { until } from './until.mjs';
 const LAUNCHER = fileURLToPath(new URL('../../bin/bellwether', import.meta.url));
 const HANG_FSYNC = fileURLToPath(new URL('hang-fsync.mjs', import.meta.url));
 
-/** How long a broker may take to stop in order before it is killed, in milliseconds. */
+/** Time allowed for a controlled shutdown before the broker is killed, in milliseconds. */
 const STOP_GRACE_MS = 5000;
 
-/** Lines of each broker's log that are kept for the case that something goes wrong. */
+/** Number of recent log lines retained per broker, which are printed if the broker exits unexpectedly. */
 const LOG_LINES_KEPT = 40;
 
 /**
- * A line of a broker's log that is JSON.
+ * A parsed JSON log line from a broker.
  *
- * @typedef {{ readonly broker: string, readonly time: number, readonly msg: string, readonly peer?: string }} LogLine
+ * @typedef {{ readonly broker: string, readonly time: number, readonly msg: string, readonly peer?: string }}
+ * LogLine
  */
 
 /**
  * @typedef {object} StartOptions
- * @property {string} folder Exists; holds a folder for each broker.
- * @property {number} [count] Default 3.
- * @property {readonly string[]} [profiling] Arguments of Node for broker n1.
- * @property {boolean} [proxied] Puts a proxy before each peer listener, for `cut` and to count what passes.
- * @property {boolean} [mayHang] Lets `hangDisk` work.
- * @property {readonly string[]} [flags] Of `bellwether serve`, for every broker.
- * @property {boolean} [tls] Brokers and clients speak TLS.
- * @property {number} [startMsMax] Longest wait until all brokers hear each other.
- * @property {boolean} [kafka] Listens for Kafka's clients too, at `kafkaBrokers`.
- * @property {boolean} [balanced] False: leaders stay where a fault has put them, where the broker can do that.
+ * @property {string} folder An existing directory in which each broker's data directory is created.
+ * @property {number} [count] Number of brokers. Defaults to 3.
+ * @property {readonly string[]} [profiling] Additional Node arguments for broker n1.
+ * @property {boolean} [proxied] Whether to put a proxy in front of each peer listener, to cut links and measure
+ * traffic.
+ * @property {boolean} [mayHang] Whether to preload the module that `hangDisk` requires.
+ * @property {readonly string[]} [flags] Additional `bellwether serve` flags for every broker.
+ * @property {boolean} [tls] Whether brokers and clients use TLS.
+ * @property {number} [startMsMax] Maximum time to wait until all brokers are connected to each other.
+ * @property {boolean} [kafka] Whether to open Kafka listeners. `kafkaBrokers` returns their addresses.
+ * @property {boolean} [balanced] Set to false to disable leader balancing, if the broker version supports it.
  */
 
 /**
  * @typedef {object} Member
  * @property {string} id
- * @property {string} address HOST:PORT for clients.
- * @property {string} kafkaAddress The same for Kafka's; empty without.
+ * @property {string} address HOST:PORT of the gRPC client listener.
+ * @property {string} kafkaAddress HOST:PORT of the Kafka listener, or an empty string if there is none.
  * @property {readonly string[]} args
  * @property {import('node:child_process').ChildProcess | undefined} child
  * @property {string[]} log
@@ -71,7 +73,7 @@ export class BrokerProcesses {
   }
 
   /**
-   * Starts brokers n1, n2, ... on free ports and waits until all of them hear each other.
+   * Starts brokers n1, n2, ... on free ports and waits until they are all connected to each other.
    *
    * @param {StartOptions} options
    */
@@ -83,7 +85,8 @@ export class BrokerProcesses {
     const ids = Array.from({ length: count }, (_, i) => `n${i + 1}`);
     const addresses = (await freePorts(4 * count)).map((port) => `${HOST}:${port}`);
     const at = (/** @type {number} */ block, /** @type {number} */ i) => String(addresses[block * count + i]);
-    // A broker registers the address that --peers names for it, so that all others dial its proxy.
+    // Each broker advertises its own address from --peers, so listing the proxies there routes all peer traffic
+    // through them.
     const peers = ids.map((id, i) => `${id}=${at(proxied ? 2 : 1, i)}`).join(',');
     if (tls) processes.#tls = await localCertificates(join(folder, 'certs'), ids);
     const flags = [...given, ...(balanced ? [] : unbalanced())];
@@ -108,12 +111,12 @@ export class BrokerProcesses {
     return [...this.#members.keys()];
   }
 
-  /** HOST:PORT of each broker for Kafka's clients. */
+  /** HOST:PORT of each broker's Kafka listener. */
   get kafkaBrokers() {
     return [...this.#members.values()].map(({ kafkaAddress }) => kafkaAddress);
   }
 
-  /** A client of the whole cluster with connections of its own; closed with the cluster. */
+  /** Creates a client with its own connections to the cluster. `stop` closes the client. */
   async client() {
     const brokers = [...this.#members.values()].map(({ address }) => address);
     const client = await connect({ brokers, ...this.#security });
@@ -122,37 +125,42 @@ export class BrokerProcesses {
   }
 
   /**
-   * Calls `listener` for every line that a broker logs from now on.
+   * Calls `listener` for every subsequent log line of any broker.
    *
    * @param {(line: LogLine) => void} listener
-   * @returns {() => void} What ends it.
+   * @returns {() => void} A function that removes the listener.
    */
   onLog(listener) {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** @param {string} id Of a broker that is not running. */
+  /**
+   * Starts a broker process.
+   *
+   * @param {string} id ID of a broker that is not running.
+   */
   launch(id) {
     const member = this.#member(id);
     const { profiling = [], mayHang = false } = this.#options;
     const nodeArgs = [...(id === 'n1' ? profiling : []), ...(mayHang ? ['--import', HANG_FSYNC] : [])];
     const child = spawn(process.execPath, [...nodeArgs, LAUNCHER, ...member.args], {
       stdio: ['ignore', 'ignore', 'pipe'],
-      // Debug lines tell when a peer was found dead; a broker logs none of them for each request.
+      // Failure detection is logged at debug level. Brokers write no debug lines per request, so the overhead is
+      // low.
       env: { ...process.env, BELLWETHER_LOG: 'debug', BENCH_HANG_FSYNC_WHILE: this.#hangFlag(id) },
     });
     member.child = child;
     eachLine(child, (line) => this.#logged(member, line));
     child.once('exit', (code, signal) => {
-      // A broker that was told to end has no child any more.
-      if (member.child === child) fatal(`broker ${id} ended by itself (${signal ?? code})`, member.log);
+      // `child` is cleared when a broker is stopped on purpose, so a match means that the exit was unexpected.
+      if (member.child === child) fatal(`broker ${id} exited unexpectedly (${signal ?? code})`, member.log);
     });
   }
 
   /**
-   * Ends a process: SIGKILL, or SIGTERM so that it leaves in order. The signal is sent when this returns; the
-   * promise resolves when the process is gone.
+   * Stops a broker with SIGKILL, or with SIGTERM for a controlled shutdown. The signal is sent synchronously, and
+   * the promise resolves when the process has exited.
    *
    * @param {string} id
    * @param {'SIGKILL' | 'SIGTERM'} [signal]
@@ -168,7 +176,7 @@ export class BrokerProcesses {
   }
 
   /**
-   * Stops a process where it is, or lets it go on.
+   * Pauses or resumes a broker process.
    *
    * @param {string} id
    * @param {'SIGSTOP' | 'SIGCONT'} signal
@@ -178,7 +186,7 @@ export class BrokerProcesses {
   }
 
   /**
-   * From now on no fdatasync of the broker returns.
+   * Simulates a disk stall: the broker's writes and fdatasync calls do not complete until `freeDisk` is called.
    *
    * @param {string} id
    */
@@ -187,7 +195,7 @@ export class BrokerProcesses {
   }
 
   /**
-   * The broker's disk answers again, also what hung.
+   * Ends a simulated disk stall, which lets the broker's pending disk operations complete.
    *
    * @param {string} id
    */
@@ -195,15 +203,17 @@ export class BrokerProcesses {
     rmSync(this.#hangFlag(id), { force: true });
   }
 
-  /** The proxies between the brokers, of a cluster that was started with them. */
+  /** The proxies between the brokers. Available only if the cluster was started with `proxied`. */
   get proxies() {
     if (this.#proxies === undefined) throw new Error('the cluster was started without proxies');
     return this.#proxies;
   }
 
   /**
+   * Returns the process ID of a broker.
+   *
    * @param {string} id
-   * @throws Error when the broker is not running.
+   * @throws Error if the broker is not running.
    */
   pid(id) {
     const { child } = this.#member(id);
@@ -211,13 +221,13 @@ export class BrokerProcesses {
     return child.pid;
   }
 
-  /** Waits until every broker hears every other. */
+  /** Waits until every broker reports all brokers as alive. */
   async whole() {
     await Promise.all(this.ids.map((id) => this.#hearsAll(id)));
   }
 
   /**
-   * Resident memory of a broker in MiB; undefined where the system does not tell it (Linux does).
+   * Returns a broker's resident memory in MiB, or undefined on systems other than Linux.
    *
    * @param {string} id
    */
@@ -225,7 +235,7 @@ export class BrokerProcesses {
     return residentMibOf(this.pid(id));
   }
 
-  /** CPU time that the running brokers have used together, in seconds; NaN where the system does not tell it. */
+  /** Returns the total CPU time of the running brokers in seconds, or NaN on systems other than Linux. */
   cpuSeconds() {
     return this.ids
       .filter((id) => this.#member(id).child !== undefined)
@@ -233,7 +243,7 @@ export class BrokerProcesses {
   }
 
   /**
-   * CPU time that a broker has used, in seconds; NaN where the system does not tell it.
+   * Returns a broker's CPU time in seconds, or NaN on systems other than Linux.
    *
    * @param {string} id
    */
@@ -241,7 +251,7 @@ export class BrokerProcesses {
     return cpuSecondsOf(this.pid(id));
   }
 
-  /** Ends clients and brokers, the latter in order. */
+  /** Closes the clients and shuts the brokers down gracefully. */
   async stop() {
     await Promise.all([...this.#clients].map((client) => client.close()));
     await Promise.all([...this.#members.values()].map(stopMember));
@@ -249,7 +259,7 @@ export class BrokerProcesses {
     started.delete(this);
   }
 
-  /** Ends the brokers at once, for the end of this process. */
+  /** Kills all brokers immediately. Called when the benchmark process exits. */
   killNow() {
     for (const member of this.#members.values()) {
       member.child?.kill('SIGKILL');
@@ -270,7 +280,7 @@ export class BrokerProcesses {
       return brokers.filter(({ alive }) => alive).length === this.#members.size;
     };
     try {
-      await until(`${id} hears all brokers`, hearsAll, this.#options.startMsMax);
+      await until(`${id} is connected to all brokers`, hearsAll, this.#options.startMsMax);
     } finally {
       await client.close();
     }
@@ -296,20 +306,24 @@ export class BrokerProcesses {
   /** @param {string} id */
   #member(id) {
     const member = this.#members.get(id);
-    if (member === undefined) throw new Error(`there is no broker ${id}`);
+    if (member === undefined) throw new Error(`unknown broker ${id}`);
     return member;
   }
 }
 
-/** Every cluster that runs, so that the end of this process ends them all. @type {Set<BrokerProcesses>} */
+/**
+ * All running clusters, so that their brokers can be killed when this process exits.
+ *
+ * @type {Set<BrokerProcesses>}
+ */
 const started = new Set();
 
-/** Ends every broker that this process started. */
+/** Kills every broker that this process started. */
 export function killAllBrokers() {
   for (const processes of started) processes.killNow();
 }
 
-/** The flags that keep leaders where they are: none where this version knows of no balance. */
+/** Returns the flags that disable leader balancing, or no flags if this broker version has no leader balancing. */
 function unbalanced() {
   const { stdout } = spawnSync(process.execPath, [LAUNCHER, 'serve', '--help'], { encoding: 'utf8' });
   return stdout.includes('--leader-balance') ? ['--leader-balance', 'off'] : [];
@@ -342,7 +356,8 @@ function eachLine(child, onLine) {
 }
 
 /**
- * A cluster that lost a broker by itself measures nothing.
+ * Prints an error and the broker's recent log lines, then exits. Results are invalid after an unexpected broker
+ * exit.
  *
  * @param {string} text
  * @param {readonly string[]} log

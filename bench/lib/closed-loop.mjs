@@ -1,11 +1,11 @@
-/** Owns the closed loop: a fixed number of calls in flight, each followed at once by the next. */
+/** A closed-loop load generator, which keeps a fixed number of calls in flight. */
 import { Latencies } from './stats.mjs';
 
 /**
- * Keeps `inFlight` calls under way for `seconds` and counts those that ended within it.
+ * Keeps `inFlight` calls in flight for `seconds`, and counts the calls that complete within that time.
  *
- * In a closed loop a slow answer delays the next question, so the latencies are those of this many
- * callers that wait for each other, not those at a given rate of arrival.
+ * In a closed loop, a slow response delays the next request. The latencies therefore describe a fixed number of
+ * concurrent callers, not a fixed arrival rate.
  *
  * @param {object} options
  * @param {number} options.inFlight

@@ -1,4 +1,4 @@
-/** Owns what the commands of the bench have in common: their flags, the temporary folder, the end. */
+/** Code shared by the benchmark commands: flag parsing, the temporary data directory and cleanup on exit. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { describeMachine, warningsOf } from './machine.mjs';
 import { fillPageCache } from './page-cache.mjs';
 
 /**
- * A flag with a number above 0. `whole` refuses fractions, `mayBeZero` takes 0 too.
+ * A flag that takes a positive number. `whole` rejects fractions, and `mayBeZero` also allows 0.
  *
  * @typedef {object} NumberFlag
  * @property {number} default
@@ -21,25 +21,28 @@ import { fillPageCache } from './page-cache.mjs';
 /**
  * @typedef {object} Flags
  * @property {readonly string[]} only
- * @property {ReadonlySet<string>} given Names of the numbers that were given.
+ * @property {ReadonlySet<string>} given Names of the numeric flags that were set on the command line.
  * @property {string} data
  * @property {boolean} json
  * @property {boolean} profile
  * @property {boolean} tls
- * @property {Readonly<Record<string, number>>} numbers By name.
+ * @property {Readonly<Record<string, number>>} numbers Values of the numeric flags, by flag name.
  */
 
 /**
- * Reads the flags, runs the command and leaves nothing behind. Exit code 2: wrong flags; 1: it failed.
+ * Parses the flags, runs the command and removes its temporary data. Exits with code 2 if the flags are invalid,
+ * and with code 1 if the command fails.
  *
  * @param {object} command
  * @param {string} command.script Name of the npm script.
- * @param {readonly string[]} command.names What --only takes.
- * @param {readonly string[]} [command.onRequest] Those of them that run only when --only names them.
+ * @param {readonly string[]} command.names Valid values for --only.
+ * @param {readonly string[]} [command.onRequest] Cases that run only if they are selected with --only.
  * @param {Readonly<Record<string, NumberFlag>>} command.numbers
- * @param {string} [command.profile] Help of --profile; undefined for a command without.
- * @param {boolean} [command.tls] Has --tls, for `runCases`.
- * @param {(flags: Flags, folder: string) => Promise<string>} command.run Returns the text to print.
+ * @param {string} [command.profile] Help text for --profile, or undefined if the command does not support that
+ * flag.
+ * @param {boolean} [command.tls] Whether the command supports --tls, which `runCases` applies.
+ * @param {(flags: Flags, folder: string) => Promise<string>} command.run Runs the benchmark and returns the text to
+ * print.
  */
 export async function runCommand({ script, names, onRequest = [], numbers, profile, tls = false, run }) {
   const usage = usageOf(script, names, onRequest, numbers, profile, tls);
@@ -64,12 +67,16 @@ export async function runCommand({ script, names, onRequest = [], numbers, profi
   }
 }
 
-/** The flag for `fillPageCache`. @type {NumberFlag} */
+/**
+ * Definition of the --page-cache-gib flag, whose value is passed to `fillPageCache`.
+ *
+ * @type {NumberFlag}
+ */
 export const PAGE_CACHE_FLAG = {
   default: 0,
   max: 1024,
   mayBeZero: true,
-  help: 'fill this much of the page cache first, as it is on a machine that has been up for a while',
+  help: 'GiB of page cache to fill before measuring, to resemble a long-running machine',
 };
 
 /** @param {string} text */
@@ -77,14 +84,18 @@ export function progress(text) {
   process.stderr.write(`bench: ${text}\n`);
 }
 
-/** Version of Bellwether. @returns {string} */
+/**
+ * Returns the Bellwether version from package.json.
+ *
+ * @returns {string}
+ */
 export function ownVersion() {
   return JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')).version;
 }
 
 /**
- * Runs the cases one after the other, each on a cluster of its own: what one case leaves in the memory and
- * on the disk of the brokers must not count in the next (a large process takes longer to die, for one).
+ * Runs the selected cases sequentially. Each case gets a new cluster so that memory and disk usage from one case
+ * cannot affect the next. For example, a process that uses more memory takes longer to exit.
  *
  * @param {Readonly<Record<string, import('./context.mjs').Case>>} cases
  * @param {Flags} flags
@@ -103,7 +114,7 @@ export async function runCases(cases, { only, given, numbers, tls }, folder) {
   const verified = {};
   for (const [name, { run, brokers, seconds: ownSeconds }] of Object.entries(cases)) {
     if (!only.includes(name)) continue;
-    progress(`${name}: three brokers start`);
+    progress(`${name}: starting three brokers`);
     const data = join(folder, name);
     mkdirSync(data);
     const processes = await BrokerProcesses.start({ ...brokers, folder: data, tls });
@@ -134,8 +145,8 @@ export async function runCases(cases, { only, given, numbers, tls }, folder) {
  * @param {readonly string[]} names
  * @param {readonly string[]} onRequest
  * @param {Readonly<Record<string, NumberFlag>>} numbers
- * @param {{ readonly profile: boolean, readonly tls: boolean }} has Flags that not every command has.
- * @returns {Flags | undefined} Undefined when help was asked for.
+ * @param {{ readonly profile: boolean, readonly tls: boolean }} has The optional flags that this command supports.
+ * @returns {Flags | undefined} The parsed flags, or undefined if --help was given.
  */
 function readFlags(names, onRequest, numbers, has) {
   const usual = names.filter((name) => !onRequest.includes(name));
@@ -154,7 +165,7 @@ function readFlags(names, onRequest, numbers, has) {
   });
   if (values.help === true) return undefined;
   const unknown = values.only.find((name) => !names.includes(name));
-  if (unknown !== undefined) throw new Error(`--only: there is no ${unknown}`);
+  if (unknown !== undefined) throw new Error(`--only: unknown name ${unknown}`);
   const read = Object.entries(numbers).map(([name, flag]) => {
     return [name, numberFlag(name, /** @type {Record<string, unknown>} */ (values)[name], flag)];
   });
@@ -173,10 +184,10 @@ function numberFlag(name, text, { default: otherwise, max, whole = false, mayBeZ
   if (text === undefined) return otherwise;
   const value = Number(text);
   if (!((value > 0 || (mayBeZero && text === '0')) && value <= max)) {
-    const least = mayBeZero ? '0 or a number above it' : 'a number above 0';
-    throw new Error(`--${name}: must be ${least}, at most ${max}, got "${text}"`);
+    const least = mayBeZero ? 'at least 0' : 'greater than 0';
+    throw new Error(`--${name}: must be a number that is ${least} and at most ${max}, got "${text}"`);
   }
-  if (whole && !Number.isInteger(value)) throw new Error(`--${name}: must be a whole number`);
+  if (whole && !Number.isInteger(value)) throw new Error(`--${name}: must be an integer`);
   return value;
 }
 
@@ -192,23 +203,27 @@ function usageOf(script, names, onRequest, numbers, profile, tls) {
   const lines = Object.entries(numbers).map(([name, { help, default: value }]) => {
     return [`--${name} N`, `${help} (default ${value})`];
   });
-  const otherwise = onRequest.length === 0 ? 'all' : `all but ${onRequest.join(', ')}`;
-  lines.push(['--only NAME', `${names.join(', ')}; may be given several times (default: ${otherwise})`]);
+  const otherwise = onRequest.length === 0 ? 'all' : `all except ${onRequest.join(', ')}`;
+  lines.push([
+    '--only NAME',
+    `run only the named case: ${names.join(', ')}; can be repeated (default: ${otherwise})`,
+  ]);
   lines.push([
     '--data DIR',
-    "folder in which to make the temporary folder of the data (default: the system's)",
+    'parent directory for the temporary data (default: the system temporary directory)',
   ]);
-  lines.push(['--json', 'print one JSON document instead of the table']);
+  lines.push(['--json', 'print the results as JSON instead of a table']);
   if (profile !== undefined) lines.push(['--profile', profile]);
-  if (tls) lines.push(['--tls', 'brokers and clients that speak TLS with each other']);
-  lines.push(['--help', '']);
+  if (tls) lines.push(['--tls', 'use TLS for all broker and client connections']);
+  lines.push(['--help', 'print this help']);
   const width = Math.max(...lines.map(([flag = '']) => flag.length));
   const drawn = lines.map(([flag = '', help]) => `  ${flag.padEnd(width)}  ${help}`.trimEnd());
   return `Usage: npm run ${script} -- [options]\n${drawn.join('\n')}\n`;
 }
 
 /**
- * A folder that is gone, and the brokers with it, when this process ends, however it ends.
+ * Creates a temporary directory. When this process exits, including on SIGINT, SIGTERM or SIGHUP, the brokers are
+ * killed and the directory is removed.
  *
  * @param {string} parent
  */
@@ -216,7 +231,7 @@ function temporaryFolder(parent) {
   const folder = mkdtempSync(join(parent, 'bellwether-bench-'));
   process.once('exit', () => {
     killAllBrokers();
-    // A killed broker may still be letting go of its files.
+    // Retry the removal, because a killed broker may still have files open.
     rmSync(folder, { recursive: true, force: true, maxRetries: 20, retryDelay: 50 });
   });
   for (const [signal, number] of /** @type {const} */ ([

@@ -1,11 +1,11 @@
 /**
- * Owns the CPU time behind a load. It says what a record costs, and unlike records a second it hardly changes
- * when other programs take a part of the machine.
+ * Measures CPU time per record. Unlike throughput, this metric changes little when other programs share the
+ * machine.
  */
 
 /**
- * Runs `load` and adds the CPU time that one record cost: of the three brokers together, and of this process,
- * which is the client. NaN where the system does not tell.
+ * Runs `load` and adds the CPU time per record to its result, for the three brokers together and for the client
+ * (this process). The broker value is NaN on systems other than Linux.
  *
  * @template {{ samples: number }} T
  * @param {import('./broker-processes.mjs').BrokerProcesses} processes

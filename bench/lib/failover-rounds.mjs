@@ -1,6 +1,6 @@
 /**
- * Owns the rounds of a case in which one leader fails, or is moved, while a client writes: the fault, the first
- * write of the next leader, the way back to a whole cluster, and in the end the proof that nothing was lost.
+ * Runs the rounds of a failover benchmark while a client is producing. Each round injects a fault, waits for the
+ * new leader to acknowledge a write, and restores the cluster. At the end, the log is checked for lost records.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { causesOf, phaseRows, watchPhases } from './phases.mjs';
@@ -9,13 +9,16 @@ import { SteadyWriter } from './steady-writer.mjs';
 import { allInSync, createTopic } from './topic.mjs';
 import { inTime } from './until.mjs';
 
-/** Acknowledged records before each fault, at least; they show how long the gaps are without a fault. */
+/** Minimum number of acknowledged records before each fault. They provide the baseline gap between writes. */
 const RECORDS_BEFORE = 50;
 
-/** Before each fault up to this long in milliseconds, so that faults fall anywhere between two heartbeats. */
+/** Maximum random delay before each fault in milliseconds, so that faults are not aligned with heartbeats. */
 const JITTER_MS = 60;
 
-/** Time for one round in milliseconds; when the rounds need more, fewer are measured and it is said. */
+/**
+ * Time budget per round in milliseconds. If the total is exceeded, the remaining rounds are skipped and the report
+ * says so.
+ */
 const ROUND_BUDGET_MS = 6_000;
 
 /**
@@ -28,19 +31,19 @@ const ROUND_BUDGET_MS = 6_000;
 
 /**
  * @typedef {object} Injected
- * @property {number} atMs When the fault was there, on the clock of `performance.now()`.
- * @property {() => Promise<Readonly<Record<string, number>> | void>} over Awaited once the next leader has
- *   acknowledged a write; resolves when the fault may be undone, with what the case measured itself.
- * @property {() => void} [undo] Puts the cluster together again.
+ * @property {number} atMs Time at which the fault was injected, from `performance.now()`.
+ * @property {() => Promise<Readonly<Record<string, number>> | void>} over Called after the new leader has
+ * acknowledged a write. Resolves with any additional measurements when the fault can be removed.
+ * @property {() => void} [undo] Removes the fault.
  */
 
 /**
  * @typedef {object} Fault
- * @property {string} name Of the case.
- * @property {string} what The fault, which the outage is counted from.
- * @property {boolean} [planned] Nobody's call may fail: the leader is told to go.
- * @property {Readonly<Record<string, string>>} [extra] Rows for what `over` returns: text by key.
- * @property {(stage: Stage) => Injected} inject Puts the fault in place before it returns.
+ * @property {string} name Name of the benchmark case.
+ * @property {string} what Description of the fault from which the outage is measured.
+ * @property {boolean} [planned] Whether this is a planned leadership transfer, during which no call should fail.
+ * @property {Readonly<Record<string, string>>} [extra] Row titles for the measurements that `over` returns, by key.
+ * @property {(stage: Stage) => Injected} inject Injects the fault synchronously.
  */
 
 /**
@@ -56,16 +59,17 @@ export async function failoverRounds({ processes, rounds, progress }, fault) {
   const done = [];
   const endMs = performance.now() + rounds * ROUND_BUDGET_MS;
   while (done.length < rounds && performance.now() < endMs) {
-    progress(`${fault.name} ${done.length + 1} of ${rounds}`);
+    progress(`${fault.name}: round ${done.length + 1} of ${rounds}`);
     done.push(await oneRound({ processes, observer, ref, writer }, fault));
   }
   await writer.stop();
   const verified = await writer.verify();
-  const notes = done.length < rounds ? [`time for ${done.length} of ${rounds} rounds only`] : [];
+  const notes =
+    done.length < rounds ? [`reached the time limit after ${done.length} of ${rounds} rounds`] : [];
   const unasked = new Set(writer.acknowledged.map(({ term }) => term)).size - 1 - done.length;
-  if (unasked > 0) notes.push(`${unasked} changes of leader that nobody asked for`);
+  if (unasked > 0) notes.push(`${unasked} unexpected leader changes`);
   const failed = failedCalls(done);
-  if (fault.planned === true && failed > 0) notes.push(`${failed} calls failed, and none may`);
+  if (fault.planned === true && failed > 0) notes.push(`${failed} calls failed (expected 0)`);
   const causes = causesOf(done);
   if (causes !== undefined) notes.push(causes);
   return { rows: rowsOf(fault, done), verified, notes: notes.map((note) => `${fault.name}: ${note}`) };
@@ -83,13 +87,13 @@ async function oneRound({ processes, observer, ref, writer }, fault) {
   const { leader, term } = await allInSync(observer, ref);
   const leaderMib = processes.residentMib(leader);
   const phases = watchPhases(processes, leader);
-  const firstOfNextTerm = writer.next('a record of the next term is acknowledged', (record) => {
+  const firstOfNextTerm = writer.next('a record is acknowledged in the next term', (record) => {
     return record.term > term;
   });
   const lastBefore = writer.acknowledged.length - 1;
   const { atMs, over, undo } = fault.inject({ processes, observer, ref, leader });
   const first = await firstOfNextTerm;
-  const extra = await inTime('the fault is over', over());
+  const extra = await inTime('the fault can be removed', over());
   const overAt = writer.acknowledged.length;
   undo?.();
   await processes.whole();
@@ -121,7 +125,7 @@ function rowsOf({ name, what, extra = {} }, done) {
   return [
     {
       case: name,
-      what: `${what} to the first write that the next leader acknowledged`,
+      what: `${what} to the first write acknowledged by the new leader`,
       ...summary(done.map(({ outage_ms }) => outage_ms)),
       failed_calls: failedCalls(done),
       runs: done,
@@ -130,17 +134,17 @@ function rowsOf({ name, what, extra = {} }, done) {
     ...phaseRows(name, done),
     {
       case: name,
-      what: 'longest gap between two acknowledged writes',
+      what: 'longest gap between acknowledged writes during the fault',
       ...summary(done.map(({ gap_ms }) => gap_ms)),
     },
     {
       case: name,
-      what: 'the same while the fault is undone',
+      what: 'longest gap during recovery',
       ...summary(done.map(({ undo_gap_ms }) => undo_gap_ms)),
     },
     {
       case: name,
-      what: 'the same before the fault (noise)',
+      what: 'longest gap before the fault (baseline)',
       ...summary(done.map(({ calm_gap_ms }) => calm_gap_ms)),
     },
   ];

@@ -1,12 +1,12 @@
 /**
- * Preloaded into a broker's process (`node --import`): while the file that BENCH_HANG_FSYNC_WHILE names exists,
- * no fdatasync returns, and no write, as a write may be one that syncs. That is what a disk does that hangs, as far as
- * the process can tell; the broker itself has no hook for it.
+ * Simulates a disk stall in a broker process, into which this module is preloaded with `node --import`. While the
+ * file named by BENCH_HANG_FSYNC_WHILE exists, fdatasync calls do not complete. Writes are also delayed, because a
+ * write can be synchronous. The broker itself has no fault injection hook for this.
  */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 
-/** Pause between two looks whether the disk is free again, in milliseconds. */
+/** Interval for checking whether the stall has ended, in milliseconds. */
 const LOOK_MS = 5;
 
 const flag = String(process.env['BENCH_HANG_FSYNC_WHILE']);

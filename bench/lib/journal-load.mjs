@@ -1,4 +1,4 @@
-/** Owns a journal that takes entries as a broker's does for one partition, without Raft, network and other brokers. */
+/** Appends entries for one partition directly to a journal, without Raft, networking or other brokers. */
 import { randomUUID } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,12 +10,12 @@ const GROUP = asGroupId(1);
 const TERM = asTerm(1);
 
 /**
- * Opens a journal of its own.
+ * Creates and opens a new journal.
  *
- * @param {string} folder Does not exist yet. The segments are in it too: they are put beside the journal.
- * @param {Uint8Array} payload Of each entry.
- * @returns {Promise<{ append: () => Promise<void>, close: () => Promise<void> }>} `append` appends one entry, with the
- *   hard state that goes with every write, and resolves when it is on disk; several may be under way.
+ * @param {string} folder Directory to create for the journal and its segments. It must not exist.
+ * @param {Uint8Array} payload Payload of every entry.
+ * @returns {Promise<{ append: () => Promise<void>, close: () => Promise<void> }>} `append` writes one entry and the
+ * hard state, as a broker does, and resolves when both are durable. Appends can run concurrently.
  */
 export async function openJournalLoad(folder, payload) {
   mkdirSync(folder);

@@ -1,8 +1,8 @@
-/** Owns the description of the machine, without which no figure means anything. */
+/** Describes the hardware and system load for benchmark reports. */
 import { statfsSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg, platform, release, totalmem } from 'node:os';
 
-/** Kinds of file systems by the number that Linux gives them (statfs(2)). */
+/** File system names by their Linux statfs(2) magic number. */
 const FILE_SYSTEMS = new Map([
   [0x01021994, 'tmpfs'],
   [0xef53, 'ext4'],
@@ -12,13 +12,13 @@ const FILE_SYSTEMS = new Map([
   [0x2fc12fc1, 'zfs'],
 ]);
 
-/** Share of the cores that may be busy before the bench starts without a warning. */
+/** Maximum load average per core before a benchmark starts. A higher load adds a warning to the report. */
 const BUSY_SHARE_MAX = 0.25;
 
 /**
- * The machine at this moment: call it before the first measurement.
+ * Returns a description of the machine and its current load. Call it before the first measurement.
  *
- * @param {string} folder Where the brokers keep their data.
+ * @param {string} folder Directory that holds the broker data.
  */
 export function describeMachine(folder) {
   const type = statfsSync(folder).type;
@@ -34,7 +34,7 @@ export function describeMachine(folder) {
 }
 
 /**
- * What about the machine spoils the figures.
+ * Returns warnings about conditions on the machine that distort the results.
  *
  * @param {ReturnType<typeof describeMachine>} machine
  * @returns {string[]}
@@ -43,10 +43,14 @@ export function warningsOf(machine) {
   const warnings = [];
   const [load = 0] = machine.load_average_before;
   if (load > machine.cores * BUSY_SHARE_MAX) {
-    warnings.push(`the machine was busy before: load ${load} on ${machine.cores} cores; compare ratios only`);
+    warnings.push(
+      `the machine was already busy (load average ${load} on ${machine.cores} cores); compare only ratios`,
+    );
   }
   if (machine.file_system === 'tmpfs') {
-    warnings.push('the data is on tmpfs, where fsync costs nothing; name a folder on a disk with --data');
+    warnings.push(
+      'the data is on tmpfs, where fsync has no cost; use --data to select a directory on a disk',
+    );
   }
   return warnings;
 }

@@ -1,18 +1,20 @@
-/** Owns a topic of many partitions: its creation, who leads what, and one write to each of many. */
+/**
+ * Helpers for creating a topic with many partitions, restoring its preferred leaders and writing to each partition.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { BellwetherError } from '../../dist/src/client/index.js';
 import { until } from './until.mjs';
 
-/** Calls that are under way at a time. */
+/** Maximum number of concurrent calls. */
 const IN_FLIGHT = 64;
 
-/** Bound of one call in milliseconds; of the creation too. */
+/** Timeout for each call, including topic creation, in milliseconds. */
 const TIMEOUT_MS = 30_000;
 
-/** Longest wait until all partitions are in sync, in milliseconds. */
+/** Maximum time to wait until all replicas are in sync, in milliseconds. */
 const IN_SYNC_WITHIN_MS = 180_000;
 
-/** Pause between two looks at all partitions in milliseconds: the answer is large. */
+/** Interval between metadata requests in milliseconds. It is long because the response is large. */
 const LOOK_MS = 200;
 
 /** @typedef {import('../../dist/src/client/index.js').BellwetherClient} Client */
@@ -22,11 +24,11 @@ const LOOK_MS = 200;
  * @property {number} partition
  * @property {string} value
  * @property {number} offset
- * @property {number} atMs When it was acknowledged, on the clock of `performance.now()`.
+ * @property {number} atMs Time of the acknowledgement, from `performance.now()`.
  */
 
 /**
- * Creates the topic, and waits until every partition is in sync; returns how long that took.
+ * Creates the topic and waits until all replicas are in sync. Returns the elapsed time in milliseconds.
  *
  * @param {Client} client
  * @param {string} topic
@@ -49,7 +51,7 @@ export async function partitionsOf(client, topic) {
 }
 
 /**
- * Waits until each partition has a leader and all replicas in sync.
+ * Waits until every partition has a leader and all of its replicas are in sync.
  *
  * @param {Client} client
  * @param {string} topic
@@ -71,7 +73,7 @@ function isInSync({ leader, inSyncReplicas }) {
 }
 
 /**
- * Has every partition led by its first replica again, as when it was created.
+ * Transfers the leadership of every partition back to its preferred leader.
  *
  * @param {Client} client
  * @param {string} topic
@@ -83,21 +85,22 @@ export async function leadAsCreated(client, topic) {
     );
     await inParallel(moved, async ({ partition, leader, replicas }) => {
       const request = { topic, partition, failedLeader: String(leader), target: replicas[0] };
-      // A follower that does not catch up in time is asked again.
+      // Ignore failures. If the target does not catch up in time, the next poll retries the transfer.
       await client.partitionFailover(request, { timeoutMs: TIMEOUT_MS }).catch(() => undefined);
     });
     return moved.length === 0;
   };
-  await until(`all partitions of ${topic} are led by their first replica`, isAsCreated, IN_SYNC_WITHIN_MS);
+  await until(`all partitions of ${topic} are led by their preferred leader`, isAsCreated, IN_SYNC_WITHIN_MS);
 }
 
 /**
- * Writes one record to each of the partitions, in a random order, and goes on with each until it is acknowledged.
+ * Writes one record to each of the given partitions in random order, and retries each write until it is
+ * acknowledged.
  *
  * @param {Client} client
  * @param {string} topic
  * @param {readonly number[]} numbers
- * @param {string} label Makes the values differ from those of other calls.
+ * @param {string} label Prefix that distinguishes these record values from those of other calls.
  * @returns {Promise<{ written: Written[], failedCalls: number }>}
  */
 export async function writeOneToEach(client, topic, numbers, label) {
@@ -122,12 +125,12 @@ export async function writeOneToEach(client, topic, numbers, label) {
 }
 
 /**
- * Looks every acknowledged record up.
+ * Fetches every acknowledged record and checks its value.
  *
  * @param {Client} client
  * @param {string} topic
  * @param {readonly Written[]} written
- * @throws Error when one is not at the offset that was acknowledged.
+ * @throws Error if a record is not at its acknowledged offset.
  */
 export async function verifyWritten(client, topic, written) {
   const decoder = new TextDecoder();
@@ -135,15 +138,13 @@ export async function verifyWritten(client, topic, written) {
     const { records } = await client.fetch({ topic, partition }, offset, { maxRecords: 1 });
     const [record] = records;
     if (record?.offset === offset && decoder.decode(record.value) === value) return;
-    throw new Error(
-      `the record that was acknowledged at offset ${offset} of ${topic}/${partition} is not there`,
-    );
+    throw new Error(`the record acknowledged at offset ${offset} of ${topic}/${partition} is missing`);
   });
   return { acknowledged: written.length, acknowledged_missing: 0 };
 }
 
 /**
- * Does something for each item, `IN_FLIGHT` of them at a time.
+ * Calls `act` for each item, with at most `IN_FLIGHT` calls running concurrently.
  *
  * @template T
  * @param {readonly T[]} items

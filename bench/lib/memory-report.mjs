@@ -1,19 +1,24 @@
-/** Owns what is told of memory and disk over a run: the most, and whether there is a trend. */
+/** Summarizes the memory and disk samples of a run as peak usage and growth trend. */
 import { percentile } from './stats.mjs';
 
 /** @typedef {import('./resource-sampler.mjs').Sample} Sample */
 
-/** Growth of the median from the second fifth of a run to the last that counts as none, in percent. */
+/**
+ * Maximum percentage by which median memory can rise from the second to the last fifth of a run without being
+ * reported as growth.
+ */
 const TREND_PERCENT_MAX = 10;
 
-/** A run shorter than this tells no trend, in seconds: brokers that have just begun do grow. */
+/** Minimum run duration for reporting a trend, in seconds. The memory of a newly started broker always grows. */
 const TREND_SECONDS_MIN = 120;
 
 /**
+ * Returns the report row for one broker's memory usage.
+ *
  * @param {string} what
- * @param {string} id Of the broker.
+ * @param {string} id Broker ID.
  * @param {readonly Sample[]} samples
- * @param {number} seconds Length of the whole run. A fifth that was not reached has no figure.
+ * @param {number} seconds Planned duration of the run. If the run stopped early, the later medians are NaN.
  * @returns {import('./context.mjs').Row}
  */
 export function brokerRow(what, id, samples, seconds) {
@@ -40,27 +45,27 @@ export function brokerRow(what, id, samples, seconds) {
  */
 export function verdictNote(id, samples, seconds, residentMibMax) {
   const most = mostOf(id, samples);
-  const size = `at most ${most} MiB, ${most <= residentMibMax ? 'within' : 'MORE THAN'} ${residentMibMax} MiB`;
+  const size = `peak ${most} MiB, ${most <= residentMibMax ? 'within' : 'ABOVE'} the benchmark threshold of ${residentMibMax} MiB`;
   const early = medianOfFifth(id, samples, seconds, 2);
   const late = medianOfFifth(id, samples, seconds, 5);
   if (Number.isNaN(late / early) || seconds < TREND_SECONDS_MIN)
-    return `memory ${id}: ${size}; too short to tell a trend`;
+    return `memory ${id}: ${size}; the run was too short to determine a trend`;
   const percent = (late / early - 1) * 100;
-  const verdict = percent <= TREND_PERCENT_MAX ? 'no growth' : 'IT GROWS';
-  return `memory ${id}: ${size}; median ${early} MiB in the second fifth, ${late} in the last: ${verdict}`;
+  const verdict = percent <= TREND_PERCENT_MAX ? 'no growth' : 'GROWING';
+  return `memory ${id}: ${size}; median ${early} MiB in the second fifth of the run and ${late} MiB in the last: ${verdict}`;
 }
 
 /**
  * @param {readonly Sample[]} samples
- * @param {number} keptBytes What retention lets one broker keep.
+ * @param {number} keptBytes Total retention size of the partitions on one broker.
  */
 export function diskNote(samples, keptBytes) {
   const most = Math.max(...samples.map(({ dataBytes }) => dataBytes));
   const last = samples.at(-1)?.dataBytes ?? Number.NaN;
   const free = Math.min(...samples.map(({ freeBytes }) => freeBytes));
   return (
-    `memory: the data of all brokers took up to ${gb(most)} of disk, ${gb(last)} at the end; retention lets each keep ` +
-    `${gb(keptBytes)} of records. At least ${gb(free)} of the disk were free`
+    `memory: total disk usage peaked at ${gb(most)} and ended at ${gb(last)}; each broker retains ` +
+    `${gb(keptBytes)} of records; minimum free disk space was ${gb(free)}`
   );
 }
 
@@ -71,8 +76,8 @@ export function diskNote(samples, keptBytes) {
  */
 export function ranOutNote(tookSeconds, seconds, freeBytesMin) {
   return (
-    `memory: ENDED EARLY, after ${Math.round(tookSeconds)} s of ${seconds}: less than ${gb(freeBytesMin)} of the disk ` +
-    'were free; what is above is not the whole run'
+    `memory: STOPPED EARLY after ${Math.round(tookSeconds)} of ${seconds} s because free disk space fell below ` +
+    `${gb(freeBytesMin)}; the results cover only part of the run`
   );
 }
 
@@ -88,7 +93,7 @@ function mostOf(id, samples) {
  * @param {string} id
  * @param {readonly Sample[]} samples
  * @param {number} seconds
- * @param {number} fifth From 1.
+ * @param {number} fifth The fifth of the run to use, from 1 to 5.
  */
 function medianOfFifth(id, samples, seconds, fifth) {
   const from = ((fifth - 1) * seconds) / 5;

@@ -1,25 +1,25 @@
 /**
- * Owns the wish for a machine that has been up for a while, whose memory is full of cached files: a new page of a file
- * takes the place of an old one there. On a virtual machine whose hypervisor takes free memory back, a page that was free
- * costs up to ten times as much: 2 us a KiB instead of 0.2, and that is measured then.
+ * Fills the page cache to resemble a long-running machine, on which new file pages replace cached ones. If a
+ * hypervisor reclaims free memory, writing to a previously free page costs up to ten times as much (2 us per KiB
+ * instead of 0.2 us), which would distort the results.
  */
 import { closeSync, ftruncateSync, openSync, readSync } from 'node:fs';
 import { freemem } from 'node:os';
 import { join } from 'node:path';
 
-/** Of the free memory, what is left free at least: for the processes under measurement, in bytes. */
+/** Minimum memory to leave free for the benchmarked processes, in bytes. */
 const LEFT_FREE_BYTES = 2 * 2 ** 30;
 
 const READ_BYTES = 2 ** 20;
 
 /**
- * Fills the page cache with a file of holes, which takes no room on the disk. The kernel gives its pages to whoever
- * writes files, until they are used up.
+ * Fills the page cache by reading a sparse file, which uses no disk space. The kernel reuses these pages for later
+ * file writes until none are left.
  *
- * @param {string} folder Where the file is made, and stays.
- * @param {number} gib At most this much; 0 for nothing.
+ * @param {string} folder Directory in which the sparse file is created. This function does not remove the file.
+ * @param {number} gib Maximum amount to fill. 0 disables filling.
  * @param {(text: string) => void} progress
- * @returns {string[]} A note on what was done.
+ * @returns {string[]} A note for the report, or no notes if filling is disabled.
  */
 export function fillPageCache(folder, gib, progress) {
   if (gib === 0) return [];
@@ -34,5 +34,5 @@ export function fillPageCache(folder, gib, progress) {
   } finally {
     closeSync(file);
   }
-  return [`${filled} were filled before: pages of files come from there, and not from free memory`];
+  return [`filled ${filled} before measuring, so file writes reuse cached pages instead of free memory`];
 }

@@ -1,44 +1,47 @@
 /**
- * Owns what a failover looked like from inside. The brokers' wall clocks and that of this process are one
- * clock here, with a resolution of 1 ms.
+ * Collects the phase timings of a failover from the brokers. The brokers and the benchmark run on the same machine,
+ * so their wall-clock timestamps are comparable, with a resolution of 1 ms.
  */
 import { summary } from './stats.mjs';
 import { until } from './until.mjs';
 
-/** How long the history of the brokers may take to show a failover, in milliseconds, before it is left out. */
+/**
+ * Maximum time to wait for a failover to appear in the leadership history, in milliseconds. After that, its
+ * timeline is omitted.
+ */
 const RECORDED_WITHIN_MS = 2_000;
 
 /**
- * From the fault, by the clock of the one who saw it; and the timeline that the new leader recorded, where the
- * brokers keep one.
+ * Timings of one failover. `noticed_ms` and `leads_ms` are measured from the fault. The other fields come from the
+ * timeline that the new leader recorded, if there is one.
  *
  * @typedef {object} Phases
- * @property {number | undefined} noticed_ms Until both other brokers took the leader for down.
- * @property {number | undefined} leads_ms Until the next leader had committed in its term.
+ * @property {number | undefined} noticed_ms Time until both other brokers reported the leader as down.
+ * @property {number | undefined} leads_ms Time until the new leader committed an entry in its term.
  * @property {string | undefined} cause
- * @property {number | undefined} detect_ms From the last sign of life to the suspicion.
- * @property {number | undefined} elect_ms From the suspicion, or the order to campaign, to the election.
- * @property {number | undefined} commit_ms From the election to the first commit.
- * @property {number | undefined} blocked_ms For how long writes were refused during a hand-over.
- * @property {number | undefined} first_write_ms From the first commit to the first record of a client.
+ * @property {number | undefined} detect_ms Time from the old leader's last message to failure detection.
+ * @property {number | undefined} elect_ms Time from failure detection or TimeoutNow to winning the election.
+ * @property {number | undefined} commit_ms Time from the election to the first commit.
+ * @property {number | undefined} blocked_ms Time for which writes were blocked during a leadership transfer.
+ * @property {number | undefined} first_write_ms Time from the first commit to the first client write.
  */
 
-/** Text of each phase, in the order in which they are printed. */
+/** Row title of each phase, in report order. */
 const TEXTS = {
-  noticed_ms: 'brokers: until both others noticed',
-  leads_ms: 'brokers: until the next leader committed',
-  detect_ms: 'timeline: detect (last sign of life to suspicion)',
-  elect_ms: 'timeline: elect (suspicion, or order to campaign, to election)',
+  noticed_ms: 'brokers: fault to detection by both followers',
+  leads_ms: "brokers: fault to the new leader's first commit",
+  detect_ms: 'timeline: detect (last message to failure detection)',
+  elect_ms: 'timeline: elect (failure detection or TimeoutNow to election)',
   commit_ms: 'timeline: commit (election to first commit)',
   blocked_ms: 'timeline: writes blocked',
   first_write_ms: 'timeline: first write (after the first commit)',
 };
 
 /**
- * Begins to listen; call it before the fault.
+ * Starts watching the broker logs for failure detection. Call it before injecting the fault.
  *
  * @param {import('./broker-processes.mjs').BrokerProcesses} processes
- * @param {string} leader Who is going to fail.
+ * @param {string} leader ID of the broker that is about to fail.
  */
 export function watchPhases(processes, leader) {
   /** @type {Map<string, number>} */
@@ -49,18 +52,18 @@ export function watchPhases(processes, leader) {
   });
 
   /**
-   * Ends it, when the cluster is whole again.
+   * Stops watching and returns the phase timings. Call it after the cluster has recovered.
    *
    * @param {import('../../dist/src/client/index.js').BellwetherClient} observer
    * @param {import('../../dist/src/client/index.js').PartitionRef} ref
-   * @param {number} term In which the first write after the fault was acknowledged.
-   * @param {number} faultMs On the clock of `performance.now()`.
+   * @param {number} term The term in which the first write after the fault was acknowledged.
+   * @param {number} faultMs Time of the fault, from `performance.now()`.
    * @returns {Promise<Phases>}
    */
   const end = async (observer, ref, term, faultMs) => {
     deaf();
     let next = await observer.partitionLeader(ref);
-    await until(`somebody tells who leads in term ${term}`, async () => {
+    await until(`a broker reports the leader of term ${term}`, async () => {
       next = await observer.partitionLeader(ref);
       return next.term >= term;
     });
@@ -70,7 +73,7 @@ export function watchPhases(processes, leader) {
     const change = await recorded(observer, ref, term);
     return {
       noticed_ms: noticed.length === 2 ? since(Math.max(...noticed)) : undefined,
-      // Another leader may have come after the one that is asked about: it knows its own beginning only.
+      // If leadership has changed again, `leaderSinceMs` refers to the later term and cannot be used.
       leads_ms: next.term === term ? since(next.leaderSinceMs) : undefined,
       cause: change?.cause,
       detect_ms: change?.timeline?.detectMs,
@@ -84,7 +87,7 @@ export function watchPhases(processes, leader) {
 }
 
 /**
- * The failover of a term as the cluster's history has it.
+ * Returns the leadership history entry for `term`, or undefined if none appears in time.
  *
  * @param {import('../../dist/src/client/index.js').BellwetherClient} observer
  * @param {import('../../dist/src/client/index.js').PartitionRef} ref
@@ -98,14 +101,16 @@ async function recorded(observer, ref, term) {
     found = (await observer.listFailovers(ref)).find((change) => change.term === term);
     return found !== undefined;
   };
-  await until('the failover is in the history', look, RECORDED_WITHIN_MS).catch(() => undefined);
+  await until('the failover appears in the leadership history', look, RECORDED_WITHIN_MS).catch(
+    () => undefined,
+  );
   return found;
 }
 
 /**
- * Lines of the table, of those phases that any round has.
+ * Returns a report row for each phase that was recorded in at least one round.
  *
- * @param {string} name Of the case.
+ * @param {string} name Name of the benchmark case.
  * @param {readonly Phases[]} phases
  */
 export function phaseRows(name, phases) {
@@ -119,7 +124,7 @@ export function phaseRows(name, phases) {
 }
 
 /**
- * How often each cause was recorded, for people; undefined where none was.
+ * Returns a note that counts the failovers by recorded cause, or undefined if no cause was recorded.
  *
  * @param {readonly Phases[]} phases
  */
@@ -128,5 +133,5 @@ export function causesOf(phases) {
   const counts = new Map();
   for (const { cause } of phases) if (cause !== undefined) counts.set(cause, (counts.get(cause) ?? 0) + 1);
   if (counts.size === 0) return undefined;
-  return `causes recorded: ${[...counts].map(([cause, count]) => `${cause} ${count}`).join(', ')}`;
+  return `recorded failover causes: ${[...counts].map(([cause, count]) => `${cause} ${count}`).join(', ')}`;
 }

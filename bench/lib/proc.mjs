@@ -1,11 +1,11 @@
-/** Owns what Linux tells about a process under /proc. */
+/** Reads process statistics from the Linux /proc file system. */
 import { readFileSync } from 'node:fs';
 
-/** USER_HZ, which is 100 wherever Linux runs Node. */
+/** Clock ticks per second (USER_HZ), which is 100 on all Linux platforms that Node supports. */
 const TICKS_PER_SECOND = 100;
 
 /**
- * Resident memory in MiB; undefined where the system does not tell it.
+ * Returns the resident memory of a process in MiB, or undefined if /proc is unavailable.
  *
  * @param {number} pid
  */
@@ -19,13 +19,14 @@ export function residentMibOf(pid) {
 }
 
 /**
- * CPU time used so far in seconds, counted in hundredths; NaN where the system does not tell it.
+ * Returns the CPU time of a process in seconds, with a resolution of 10 ms, or NaN if /proc is unavailable.
  *
  * @param {number} pid
  */
 export function cpuSecondsOf(pid) {
   try {
-    // Fields 14 and 15 are user and system time; the name of the process, which may hold spaces, is second.
+    // Fields 14 and 15 are the user and system time. Skip past field 2, the process name, because it can contain
+    // spaces.
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
     const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
     return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;

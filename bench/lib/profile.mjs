@@ -1,39 +1,40 @@
-/** Owns `--profile`: runs the produce case with a CPU profile of the leader, and says where its time goes. */
+/** Implements `--profile`, which runs produce workloads and summarizes a CPU profile of the leader. */
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { LOADS, runLoad } from '../cases/produce.mjs';
 import { BrokerProcesses } from './broker-processes.mjs';
 import { table } from './report.mjs';
 
-/** Functions that are listed. */
+/** Number of rows in each profile table. */
 const TOP = 15;
 
-/** Long enough that start-up and warm-up are a small part of the profile, in seconds. */
+/** Minimum run duration in seconds, so that startup and warm-up are a small part of the profile. */
 const SECONDS_MIN = 6;
 
 /**
- * A profile as V8 writes it, as far as it is needed here.
+ * The fields of a V8 CPU profile that this module uses.
  *
  * @typedef {object} CpuProfile
  * @property {readonly { id: number, callFrame: { functionName: string, url: string, lineNumber: number } }[]} nodes
- * @property {readonly number[]} samples Node on top of the stack.
- * @property {readonly number[]} timeDeltas Microseconds before each sample.
+ * @property {readonly number[]} samples ID of the profile node at the top of the stack in each sample.
+ * @property {readonly number[]} timeDeltas Microseconds between each sample and the previous one.
  */
 
 /**
- * Profiles the leader under records of 100 B, batched and not, and of 1 KB, each load in a cluster of its own.
+ * Profiles the leader with batched 100 B records, unbatched 100 B records and batched 1 KB records. Each workload
+ * uses a new cluster.
  *
  * @param {object} options
  * @param {string} options.folder
  * @param {number} options.seconds
  * @param {(text: string) => void} options.progress
- * @returns {Promise<string>} Text to print.
+ * @returns {Promise<string>} The report text.
  */
 export async function profileProduce({ folder, seconds, progress }) {
   const parts = [];
   const runSeconds = Math.max(SECONDS_MIN, seconds);
   for (const load of LOADS.filter(({ name }) => name !== '1kb-single')) {
-    progress(`profile of produce ${load.name}`);
+    progress(`profiling produce ${load.name}`);
     const data = join(folder, `profile-${load.name}`);
     const profiles = join(data, 'profiles');
     mkdirSync(profiles, { recursive: true });
@@ -45,19 +46,19 @@ export async function profileProduce({ folder, seconds, progress }) {
     const { leader } = await client.partitionLeader({ topic: `produce-${load.name}`, partition: 0 });
     await processes.stop();
     const afterRunUs = (performance.now() - runEndMs) * 1000;
-    if (leader !== 'n1') throw new Error(`broker n1 is profiled, but ${leader} leads`);
+    if (leader !== 'n1') throw new Error(`the profiled broker is n1, but the leader is ${leader}`);
     const [file] = readdirSync(profiles);
-    if (file === undefined) throw new Error('broker n1 left no profile');
+    if (file === undefined) throw new Error('broker n1 did not write a CPU profile');
     const profile = JSON.parse(readFileSync(join(profiles, file), 'utf8'));
-    const title = `${load.name}: ${Math.round(run?.per_second ?? 0)} records/s while profiled`;
+    const title = `${load.name}: ${Math.round(run?.per_second ?? 0)} records/s with profiling enabled`;
     parts.push([title, ...selfTimes(profile, runSeconds * 1e6, afterRunUs), ''].join('\n'));
   }
   return parts.join('\n');
 }
 
 /**
- * The functions, and the parts of the program, that were on top of the stack for longest, with their share
- * of the time in which the process was not idle. Looks at the run only, counted back from the end.
+ * Returns tables of the functions and modules with the highest self time, as a percentage of non-idle time. Only
+ * samples from the measured run are included; the run is located by counting back from the end of the profile.
  *
  * @param {CpuProfile} profile
  * @param {number} runUs
@@ -85,7 +86,7 @@ function selfTimes({ nodes, samples, timeDeltas }, runUs, afterRunUs) {
     `busy ${Math.round((100 * busyUs) / (busyUs + idleUs))}% of ${((busyUs + idleUs) / 1e6).toFixed(1)} s`,
     ...table(['function', 'self ms', '% of busy'], top(byFunction, busyUs), 1),
     '',
-    ...table(['part', 'self ms', '% of busy'], top(byPart, busyUs), 1),
+    ...table(['module', 'self ms', '% of busy'], top(byPart, busyUs), 1),
   ];
 }
 
@@ -116,7 +117,7 @@ function nameOf({ functionName, url, lineNumber }) {
 }
 
 /**
- * A package, a module of Node, or a folder of src/.
+ * Returns the npm package, Node module or src/ directory that a call frame belongs to.
  *
  * @param {CpuProfile['nodes'][number]['callFrame']} callFrame
  */

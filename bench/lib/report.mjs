@@ -1,4 +1,4 @@
-/** Owns what is printed: one table for people, one JSON document for programs. */
+/** Formats benchmark results as text tables, and defines the structure of the JSON report. */
 
 const FIGURES = /** @type {const} */ ([
   ['per second', 'per_second', 0],
@@ -23,25 +23,26 @@ const FIGURES = /** @type {const} */ ([
 
 /**
  * @typedef {object} Report
- * @property {string} version Of Bellwether.
- * @property {string} started_at ISO 8601.
+ * @property {string} version Bellwether version.
+ * @property {string} started_at Start time in ISO 8601 format.
  * @property {number} took_seconds
- * @property {Readonly<Record<string, number>>} settings By the name of the flag.
+ * @property {Readonly<Record<string, number>>} settings Values of the numeric flags, by flag name.
  * @property {ReturnType<typeof import('./machine.mjs').describeMachine>} machine
  * @property {readonly string[]} notes
- * @property {Readonly<Record<string, unknown>>} verified By case: how many acknowledged records were compared.
+ * @property {Readonly<Record<string, unknown>>} verified Counts of the acknowledged records that were read back, by
+ * case.
  * @property {readonly import('./context.mjs').Row[]} rows
  */
 
 /**
- * The report as text, its last line end included.
+ * Formats the report as text that ends with a newline.
  *
  * @param {Report} report
  */
 export function asText(report) {
   const { machine, settings } = report;
   const figures = FIGURES.filter(([, key]) => report.rows.some((row) => row[key] !== undefined));
-  const head = ['case', 'what', ...figures.map(([title]) => title)];
+  const head = ['case', 'measurement', ...figures.map(([title]) => title)];
   const lines = report.rows.map((row) => [
     row.case,
     row.what,
@@ -72,7 +73,8 @@ export function machineLines(machine) {
 }
 
 /**
- * Lines of a table without a frame: the first `textColumns` columns to the left, the others to the right.
+ * Formats a table without borders. The first `textColumns` columns are left-aligned, and the rest are
+ * right-aligned.
  *
  * @param {readonly string[]} head
  * @param {readonly (readonly string[])[]} lines
@@ -91,7 +93,7 @@ export function table(head, lines, textColumns) {
 }
 
 /**
- * A figure as text; empty for none.
+ * Formats a number with `digits` decimal places. Returns an empty string for undefined or NaN.
  *
  * @param {number | undefined} value
  * @param {number} digits

@@ -1,18 +1,20 @@
-/** Owns a look every second at what the brokers take: the memory of each, and the disk of all together. */
+/** Samples each broker's resident memory and the cluster's total disk usage once per second. */
 import { lstatSync, readdirSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 
 const INTERVAL_MS = 1000;
 
-/** Bytes of one block of `stat`, whatever the file system's own are. */
+/** Unit of the `blocks` field of `stat`, which is independent of the file system's block size. */
 const STAT_BLOCK_BYTES = 512;
 
 /**
  * @typedef {object} Sample
- * @property {number} atSeconds Since the beginning.
- * @property {Readonly<Record<string, number>>} residentMib By broker; NaN where the system does not tell it.
- * @property {number} dataBytes On disk under the folder, in allocated blocks.
- * @property {number} freeBytes On the file system of the folder, for an ordinary user.
+ * @property {number} atSeconds Time since sampling started.
+ * @property {Readonly<Record<string, number>>} residentMib Resident memory by broker ID. NaN on systems other than
+ * Linux.
+ * @property {number} dataBytes Disk space allocated to the files in the data directory.
+ * @property {number} freeBytes Free space on the data directory's file system that is available to unprivileged
+ * users.
  */
 
 export class ResourceSampler {
@@ -22,7 +24,8 @@ export class ResourceSampler {
   #samples = [];
 
   /**
-   * @param {import('./broker-processes.mjs').BrokerProcesses} processes All of which run; a stopped one does.
+   * @param {import('./broker-processes.mjs').BrokerProcesses} processes The brokers to sample. Each must be running
+   * or paused.
    * @param {string} folder
    * @param {(sample: Sample) => void} onSample
    */
@@ -59,7 +62,7 @@ export class ResourceSampler {
  */
 function allocatedBytes(path) {
   const stats = lstatSync(path, { throwIfNoEntry: false });
-  // Files come and go meanwhile.
+  // A broker may have deleted the file since the directory was listed.
   if (stats === undefined) return 0;
   if (!stats.isDirectory()) return stats.blocks * STAT_BLOCK_BYTES;
   return namesIn(path).reduce((sum, name) => sum + allocatedBytes(join(path, name)), 0);

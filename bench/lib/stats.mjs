@@ -1,14 +1,14 @@
-/** Owns the arithmetic of the measurements: percentiles, medians, and histograms of latencies. */
+/** Statistics helpers: percentiles, medians and latency histograms. */
 import { createHistogram } from 'node:perf_hooks';
 
 const NANOSECONDS_PER_MS = 1e6;
 
 /**
- * Nearest-rank percentile: a value that was measured, never one in between.
+ * Returns the nearest-rank percentile, which is always one of the measured values.
  *
- * @param {readonly number[]} values In any order.
- * @param {number} percent In (0, 100].
- * @returns {number} NaN when there are no values.
+ * @param {readonly number[]} values The values, in any order.
+ * @param {number} percent A percentage in the range (0, 100].
+ * @returns {number} The percentile, or NaN if `values` is empty.
  */
 export function percentile(values, percent) {
   const sorted = [...values].sort((a, b) => a - b);
@@ -16,7 +16,7 @@ export function percentile(values, percent) {
 }
 
 /**
- * The figures of a few single measurements, each of which is worth having.
+ * Returns the p50, p90, maximum and count of a small set of measurements.
  *
  * @param {readonly number[]} valuesMs
  */
@@ -30,7 +30,7 @@ export function summary(valuesMs) {
 }
 
 /**
- * The longest time between two neighbours of an ascending list; 0 when there are not two.
+ * Returns the largest difference between consecutive timestamps in a sorted list, or 0 if there are fewer than two.
  *
  * @param {readonly number[]} timesMs
  */
@@ -42,7 +42,7 @@ export function longestGap(timesMs) {
   return longestMs;
 }
 
-/** Latencies of many calls, in a histogram of fixed size with three significant digits. */
+/** Records call latencies in a fixed-size histogram with three significant digits. */
 export class Latencies {
   #histogram = createHistogram({ figures: 3 });
 
@@ -63,10 +63,10 @@ export class Latencies {
 }
 
 /**
- * The median of each figure over several runs, so that one disturbed run does not decide. The figures of
- * the single runs stay with it.
+ * Returns the median of each metric across runs, which limits the effect of an outlier. The result includes the
+ * individual runs.
  *
- * @param {readonly Readonly<Record<string, number>>[]} runs At least one, all with the same figures.
+ * @param {readonly Readonly<Record<string, number>>[]} runs One or more runs with the same metrics.
  */
 export function medianOfRuns(runs) {
   const names = Object.keys(runs[0] ?? {});

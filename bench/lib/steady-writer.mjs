@@ -1,25 +1,25 @@
 /**
- * Owns a client that writes all the time, one record after the other, and remembers what was acknowledged
- * and where, so that afterwards every acknowledgement can be held against what the log has.
+ * A client that continuously produces one record at a time. It stores the offset of every acknowledged record so
+ * that the log can be verified afterwards.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BellwetherError } from '../../dist/src/client/index.js';
 import { inTime } from './until.mjs';
 
-/** Bytes of each record's value. */
+/** Size of each record value in bytes. */
 const VALUE_BYTES = 100;
 
 /**
  * @typedef {object} Acknowledged
- * @property {number} number Which value it was.
+ * @property {number} number Sequence number contained in the record value.
  * @property {number} offset
  * @property {number} term
- * @property {number} atMs On the clock of `performance.now()`.
+ * @property {number} atMs Time of the acknowledgement, from `performance.now()`.
  */
 
 /**
  * @typedef {object} Failure
- * @property {number} atMs When the call had failed.
+ * @property {number} atMs Time at which the call failed.
  * @property {string} reason
  * @property {string} outcome
  */
@@ -40,30 +40,39 @@ export class SteadyWriter {
   #running;
 
   /**
-   * Begins to write.
+   * Starts producing.
    *
    * @param {import('../../dist/src/client/index.js').BellwetherClient} client
-   * @param {import('../../dist/src/client/index.js').PartitionRef} ref Nobody else may write to it.
+   * @param {import('../../dist/src/client/index.js').PartitionRef} ref The target partition. It must have no other
+   * producers.
    */
   constructor(client, ref) {
     this.#client = client;
     this.#ref = ref;
     this.#running = this.#run();
-    this.#running.catch(() => undefined); // Seen by stop(), and by those who wait for a record.
+    this.#running.catch(() => undefined); // `stop` and `next` report the rejection.
   }
 
-  /** In the order of their acknowledgement. @returns {readonly Acknowledged[]} */
+  /**
+   * The acknowledged records, oldest first.
+   *
+   * @returns {readonly Acknowledged[]}
+   */
   get acknowledged() {
     return this.#acknowledged;
   }
 
-  /** Calls that failed, in their order. @returns {readonly Failure[]} */
+  /**
+   * The failed calls, oldest first.
+   *
+   * @returns {readonly Failure[]}
+   */
   get failures() {
     return this.#failures;
   }
 
   /**
-   * Resolves with the next acknowledgement that `accept` takes.
+   * Resolves with the next acknowledgement for which `accept` returns true.
    *
    * @param {string} what
    * @param {(acknowledged: Acknowledged) => boolean} accept
@@ -102,9 +111,10 @@ export class SteadyWriter {
   }
 
   /**
-   * Reads the whole partition and compares. Call it after `stop`.
+   * Reads the whole partition and compares it with the acknowledged records. Call it after `stop`.
    *
-   * @throws Error when an acknowledged value is not at its offset, or anything is there twice.
+   * @throws Error if an acknowledged record is not at its offset, or if the log contains a duplicate or unexpected
+   * record.
    */
   async verify() {
     const found = await readAll(this.#client, this.#ref);
@@ -112,16 +122,19 @@ export class SteadyWriter {
     if (wrong.length > 0) {
       const first = wrong[0];
       throw new Error(
-        `${wrong.length} of ${this.#acknowledged.length} acknowledged records are not where they were ` +
-          `acknowledged; the first is value ${first?.number} at offset ${first?.offset}`,
+        `${wrong.length} of ${this.#acknowledged.length} acknowledged records are not at their acknowledged ` +
+          `offsets; the first is value ${first?.number} at offset ${first?.offset}`,
       );
     }
     const distinct = new Set(found);
-    if (distinct.size !== found.length) throw new Error('a value that was sent once is there twice');
+    if (distinct.size !== found.length)
+      throw new Error('the log contains a duplicate of a record that was sent only once');
     const unknownPresent = [...this.#unknown].filter((number) => distinct.has(valueOf(number))).length;
     const explained = this.#acknowledged.length + unknownPresent;
     if (found.length !== explained) {
-      throw new Error(`${found.length} records are there, ${explained} were acknowledged or in doubt`);
+      throw new Error(
+        `the log contains ${found.length} records, but only ${explained} were acknowledged or had an unknown outcome`,
+      );
     }
     return {
       acknowledged: this.#acknowledged.length,
@@ -141,11 +154,12 @@ export class SteadyWriter {
         this.#acknowledged.push(acknowledged);
         for (const listener of this.#listeners) listener(acknowledged);
       } catch (error) {
-        // A write in flight at the kill fails, and the client says whether it may have been applied.
+        // A write that is in flight during a fault fails. The error's outcome indicates whether it may have been
+        // applied.
         if (!(error instanceof BellwetherError)) throw error;
         if (error.outcome !== 'NOT_APPLIED') this.#unknown.add(number);
         this.#failures.push({ atMs: performance.now(), reason: error.reason, outcome: error.outcome });
-        await nextTurn(); // Goes on at once, but never in a loop that lets nothing else run.
+        await nextTurn(); // Yield to the event loop so that repeated failures cannot starve it.
       }
     }
   }
@@ -157,7 +171,7 @@ function valueOf(number) {
 }
 
 /**
- * All values in the order of their offsets, which have no gaps.
+ * Returns all record values of the partition in offset order, and throws if the offsets have a gap.
  *
  * @param {import('../../dist/src/client/index.js').BellwetherClient} client
  * @param {import('../../dist/src/client/index.js').PartitionRef} ref
@@ -169,7 +183,8 @@ async function readAll(client, ref) {
     const { records } = await client.fetch(ref, values.length, { maxRecords: 10_000 });
     if (records.length === 0) return values;
     for (const { offset, value } of records) {
-      if (offset !== values.length) throw new Error(`offset ${offset} follows ${values.length - 1}`);
+      if (offset !== values.length)
+        throw new Error(`offset gap: offset ${offset} follows ${values.length - 1}`);
       values.push(value === undefined ? '' : decoder.decode(value));
     }
   }

@@ -1,4 +1,4 @@
-/** Owns the topic that a case measures: one partition on all brokers, and its leader. */
+/** Helpers for the single-partition topic that most benchmark cases use. */
 import { until } from './until.mjs';
 
 /**
@@ -15,7 +15,7 @@ export async function createTopic(client, topic) {
 }
 
 /**
- * Waits until all three replicas are in sync, and tells who leads then.
+ * Waits until all three replicas are in sync, and returns the partition's leader information.
  *
  * @param {import('../../dist/src/client/index.js').BellwetherClient} client
  * @param {import('../../dist/src/client/index.js').PartitionRef} ref
@@ -26,6 +26,6 @@ export async function allInSync(client, ref) {
     leader = await client.partitionLeader(ref);
     return leader.inSyncReplicas.length === 3;
   });
-  if (leader === undefined) throw new Error(`nobody leads ${ref.topic}`);
+  if (leader === undefined) throw new Error(`topic ${ref.topic} has no leader`);
   return leader;
 }

@@ -1,16 +1,16 @@
-/** Owns bounded waiting: for a condition, for a while. */
+/** Helpers that wait for a condition or a promise with a timeout. */
 import { setTimeout as pause } from 'node:timers/promises';
 
-/** Longest wait for anything that a healthy cluster does, in milliseconds. */
+/** Default timeout in milliseconds, which is long enough for any operation on a healthy cluster. */
 const WITHIN_MS = 30_000;
 
-/** Pause between two looks in milliseconds: frequent enough, and no load by itself. */
+/** Polling interval in milliseconds. It is short enough for accurate timing and adds negligible load. */
 const LOOK_MS = 10;
 
 /**
- * Waits until `condition` holds. One that throws does not hold yet.
+ * Polls until `condition` returns true. An exception counts as false.
  *
- * @param {string} what Completes the sentence "never: ...".
+ * @param {string} what Completes the error message "timed out waiting until ...".
  * @param {() => Promise<boolean>} condition
  * @param {number} [withinMs]
  */
@@ -24,16 +24,16 @@ export async function until(what, condition, withinMs = WITHIN_MS) {
     } catch (error) {
       cause = error;
     }
-    if (performance.now() > deadlineMs) throw new Error(`never: ${what}`, { cause });
+    if (performance.now() > deadlineMs) throw new Error(`timed out waiting until ${what}`, { cause });
     await pause(LOOK_MS);
   }
 }
 
 /**
- * Settles as `promise`, or rejects when that takes too long.
+ * Returns the result of `promise`, or rejects if it does not settle within `withinMs`.
  *
  * @template T
- * @param {string} what Completes the sentence "never: ...".
+ * @param {string} what Completes the error message "timed out waiting until ...".
  * @param {Promise<T>} promise
  * @param {number} [withinMs]
  * @returns {Promise<T>}
@@ -41,7 +41,7 @@ export async function until(what, condition, withinMs = WITHIN_MS) {
 export async function inTime(what, promise, withinMs = WITHIN_MS) {
   const timer = new AbortController();
   const tooLate = pause(withinMs, undefined, { signal: timer.signal }).then(() => {
-    throw new Error(`never: ${what}`);
+    throw new Error(`timed out waiting until ${what}`);
   });
   tooLate.catch(() => undefined);
   try {

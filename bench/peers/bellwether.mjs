@@ -1,11 +1,11 @@
-/** Bellwether as a system under measurement: three processes, one partition, the SDK. */
+/** Adapts Bellwether to the comparison benchmark: three brokers, one partition and the SDK. */
 import { send } from '../cases/sdk.mjs';
 import { BrokerProcesses } from '../lib/broker-processes.mjs';
 import { ownVersion } from '../lib/command.mjs';
 import { allInSync, createTopic } from '../lib/topic.mjs';
 import { floodOfCalls } from './speed.mjs';
 
-/** Of a client that sends one record a call. */
+/** Number of concurrent calls for the client that sends one record per call. */
 const CALLS_IN_FLIGHT = 256;
 
 /** @type {import('./system.mjs').System} */
@@ -29,7 +29,7 @@ async function start(folder) {
     await client.produce(ref, [{ value: Buffer.from(value) }], { timeoutMs });
   };
   return {
-    // The client knows all brokers, and finds the next one by itself.
+    // The SDK discovers all brokers and finds the new leader itself, so the benchmark sees a single endpoint.
     endpoints: 1,
     write,
     clients: [
@@ -42,7 +42,7 @@ async function start(folder) {
         /** @param {number} _endpoint @param {number} valueBytes @param {number} seconds */
         flood: (_endpoint, valueBytes, seconds) => send({ producer, topic: ref.topic, valueBytes, seconds }),
       },
-      { name: 'SDK, one call a record', write, flood: floodOfCalls(write, CALLS_IN_FLIGHT) },
+      { name: 'SDK, one record per call', write, flood: floodOfCalls(write, CALLS_IN_FLIGHT) },
     ],
     endpointOf: () => 0,
     leader: async () => (await allInSync(observer, ref)).leader,

@@ -1,4 +1,4 @@
-/** etcd as a system under measurement: three processes, one key, KV.Put over gRPC. */
+/** Adapts etcd to the comparison benchmark: three servers, one key and KV.Put over gRPC. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { credentials, loadPackageDefinition } from '@grpc/grpc-js';
@@ -25,23 +25,23 @@ const PROTO = fileURLToPath(new URL('etcd.proto', import.meta.url));
  */
 
 /**
- * What proto-loader makes of etcd.proto.
+ * The service definitions that proto-loader generates from etcd.proto.
  *
  * @typedef {object} Definitions
- * @property {{ KV: ClientClass<{ Put: Unary<object, object>, close(): void }>,
- *   Maintenance: ClientClass<{ Status: Unary<object, Status>, close(): void }> }} etcdserverpb
+ * @property {{ KV: ClientClass<{ Put: Unary<object, object>, close(): void }>, Maintenance: ClientClass<{ Status:
+ * Unary<object, Status>, close(): void }> }} etcdserverpb
  */
 
-/** Entries by which a server may be behind and counts as one that takes part. */
+/** Lag in Raft entries below which a server counts as caught up. */
 const LAG_MAX = 100;
 
-/** Bound of a question about the state of a server, in milliseconds. */
+/** Timeout for a Status request, in milliseconds. */
 const STATUS_TIMEOUT_MS = 1000;
 
-/** Pauses between two attempts of grpc-js to connect, in milliseconds: as short as Bellwether's own client has them. */
+/** Reconnection backoff for grpc-js in milliseconds, set to the same values as in the Bellwether SDK. */
 const CHANNEL_OPTIONS = { 'grpc.initial_reconnect_backoff_ms': 100, 'grpc.max_reconnect_backoff_ms': 2000 };
 
-/** Puts in flight in a flood. */
+/** Number of concurrent Put requests in the throughput workloads. */
 const PUTS_IN_FLIGHT = 256;
 
 /** @type {import('./system.mjs').System} */
@@ -86,7 +86,7 @@ async function start(folder) {
         const { header, leader } = await status(i);
         if (leader === header.member_id) return id;
       }
-      throw new Error('nobody leads etcd');
+      throw new Error('the etcd cluster has no leader');
     },
     whole: async () => {
       const takesPart = async () => {
@@ -96,7 +96,7 @@ async function start(folder) {
         const known = leaders.size === 1 && !leaders.has('0');
         return known && Math.max(...applied) - Math.min(...applied) < LAG_MAX;
       };
-      await until('etcd is whole', takesPart, PATIENCE_MS);
+      await until('all etcd servers have the same leader and are caught up', takesPart, PATIENCE_MS);
     },
     kill: (/** @type {string} */ id) => processes.kill(id),
     launch: (/** @type {string} */ id) => processes.launch(id),

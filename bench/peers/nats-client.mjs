@@ -1,6 +1,6 @@
 /**
- * Owns one connection to a NATS server: as much of its text protocol as a request with one answer needs
- * (https://docs.nats.io/reference/reference-protocols/nats-protocol).
+ * A minimal NATS client that implements only request-reply over one connection. See
+ * https://docs.nats.io/reference/reference-protocols/nats-protocol.
  */
 import { once } from 'node:events';
 import { connect } from 'node:net';
@@ -14,7 +14,7 @@ export class NatsConnection {
   /** @type {Buffer} */
   #received = Buffer.alloc(0);
   #inbox = `_INBOX.${Math.random().toString(36).slice(2)}`;
-  /** @type {Map<string, Waiting>} Requests without an answer, by the subject of that. */
+  /** @type {Map<string, Waiting>} Pending requests, by reply subject. */
   #waiting = new Map();
   #requests = 0;
   closed = false;
@@ -24,7 +24,7 @@ export class NatsConnection {
     this.#socket = socket;
     socket.setNoDelay(true);
     socket.on('data', (/** @type {Buffer} */ chunk) => this.#take(chunk));
-    socket.on('error', () => undefined); // 'close' follows.
+    socket.on('error', () => undefined); // The 'close' event follows and rejects the pending requests.
     socket.on('close', () => this.#fail());
     socket.write(`CONNECT ${JSON.stringify(OPTIONS)}\r\nSUB ${this.#inbox}.* 1\r\n`);
   }
@@ -37,7 +37,7 @@ export class NatsConnection {
   }
 
   /**
-   * Publishes, and resolves with what is answered.
+   * Publishes a message and resolves with the reply.
    *
    * @param {string} subject
    * @param {string} payload
@@ -48,7 +48,7 @@ export class NatsConnection {
     if (this.closed) return Promise.reject(new Error('the connection is closed'));
     const reply = `${this.#inbox}.${(this.#requests += 1)}`;
     return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => settle(() => reject(new Error('no answer in time'))), timeoutMs);
+      const timer = setTimeout(() => settle(() => reject(new Error('the request timed out'))), timeoutMs);
       const settle = (/** @type {() => void} */ end) => {
         clearTimeout(timer);
         this.#waiting.delete(reply);
@@ -80,7 +80,8 @@ export class NatsConnection {
       const line = this.#received.toString('latin1', 0, lineEnd);
       const [verb = '', ...words] = line.split(' ');
       const start = lineEnd + 2;
-      // MSG subject sid [reply] bytes; HMSG subject sid [reply] header-bytes bytes; the rest is one line.
+      // Only two operations have a payload: `MSG subject sid [reply] bytes` and `HMSG subject sid [reply]
+      // header-bytes bytes`. All others are a single line.
       const hasPayload = verb === 'MSG' || verb === 'HMSG';
       const bytes = hasPayload ? Number(words.at(-1)) + 2 : 0;
       if (this.#received.length < start + bytes) return;
@@ -94,13 +95,14 @@ export class NatsConnection {
 
   /**
    * @param {string} subject
-   * @param {Buffer} payload Headers included.
+   * @param {Buffer} payload The message body, including its headers.
    * @param {number} headerBytes
    */
   #answered(subject, payload, headerBytes) {
     const waiting = this.#waiting.get(subject);
     const header = payload.toString('utf8', 0, headerBytes);
-    if (header.startsWith('NATS/1.0 503')) waiting?.reject(new Error('nobody listens'));
+    if (header.startsWith('NATS/1.0 503'))
+      waiting?.reject(new Error('no responders are available for the subject'));
     else waiting?.resolve(payload.toString('utf8', headerBytes));
   }
 }

@@ -1,4 +1,4 @@
-/** Owns the connections that the published client of NATS (the package `nats`) has to the servers, one to each. */
+/** Wraps the official NATS client (the `nats` package), with one connection per server. */
 import { createRequire } from 'node:module';
 import { connect } from 'nats';
 import { HOST } from '../../dist/src/cli/launch/free-ports.js';
@@ -6,9 +6,9 @@ import { HOST } from '../../dist/src/cli/launch/free-ports.js';
 const { version } = createRequire(import.meta.url)('nats/package.json');
 
 /**
- * Asynchronous publish to a stream, as programs do it: `jetstream().publish`, whose promise is the acknowledgement.
+ * Returns a client that writes with `jetstream().publish`, which resolves when the stream acknowledges the message.
  *
- * @param {readonly number[]} ports Of the servers; a connection is opened when it is needed.
+ * @param {readonly number[]} ports Client ports of the servers. Each connection is opened on first use.
  * @param {{ stream: string, subject: string }} to
  */
 export function publishedClient(ports, { stream, subject }) {
@@ -25,7 +25,8 @@ export function publishedClient(ports, { stream, subject }) {
     write: async (endpoint, value, timeoutMs) => {
       const { jetstream } = await opened(endpoint);
       const acknowledgement = await jetstream.publish(subject, Buffer.from(value), { timeout: timeoutMs });
-      if (acknowledgement.stream !== stream) throw new Error(`stored in ${acknowledgement.stream}`);
+      if (acknowledgement.stream !== stream)
+        throw new Error(`the message was stored in unexpected stream ${acknowledgement.stream}`);
     },
     close: async () => {
       for (const open of connections.values()) await (await open).connection.close();
@@ -37,7 +38,7 @@ export function publishedClient(ports, { stream, subject }) {
 
 /** @param {string} servers */
 async function openTo(servers) {
-  // It does not learn the others' addresses: what is measured goes to the server that was named.
+  // Disable server discovery so that all requests go to the selected server.
   const connection = await connect({ servers, ignoreClusterUpdates: true, reconnect: false });
   return { connection, jetstream: connection.jetstream() };
 }

@@ -1,4 +1,6 @@
-/** NATS JetStream as a system under measurement: three processes, one stream with three replicas on disk. */
+/**
+ * Adapts NATS JetStream to the comparison benchmark: three servers and one file-backed stream with three replicas.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts, HOST } from '../../dist/src/cli/launch/free-ports.js';
@@ -14,10 +16,10 @@ const SUBJECT = 'bench';
 
 /** @typedef {{ readonly current: boolean, readonly offline?: boolean }} Replica */
 
-/** Bound of a question about the stream, in milliseconds. */
+/** Timeout for a JetStream API request, in milliseconds. */
 const STATUS_TIMEOUT_MS = 1000;
 
-/** Published and not acknowledged yet, in a flood: an asynchronous publish, as the clients of NATS have it. */
+/** Number of unacknowledged asynchronous publishes in the throughput workloads. */
 const PUBLISHES_IN_FLIGHT = 1_000;
 
 /** @type {import('./system.mjs').System} */
@@ -71,7 +73,7 @@ async function start(folder) {
       if (answer.error !== undefined) throw new Error(`${name}: ${JSON.stringify(answer.error)}`);
       return answer;
     }
-    throw new Error('no NATS server answers');
+    throw new Error('no NATS server is reachable');
   };
   const isCreated = async () => {
     const shape = {
@@ -100,12 +102,12 @@ async function start(folder) {
         write: published.write,
         flood: floodOfCalls(published.write, PUBLISHES_IN_FLIGHT),
       },
-      { name: 'lean client', write, flood: floodOfCalls(write, PUBLISHES_IN_FLIGHT) },
+      { name: 'minimal client', write, flood: floodOfCalls(write, PUBLISHES_IN_FLIGHT) },
     ],
     endpointOf: (/** @type {string} */ id) => ids.indexOf(id),
     leader: async () => {
       const { cluster } = await api(`STREAM.INFO.${STREAM}`, undefined);
-      if (cluster?.leader === undefined) throw new Error('nobody leads the stream');
+      if (cluster?.leader === undefined) throw new Error('the stream has no leader');
       return cluster.leader;
     },
     whole: async () => {
@@ -116,7 +118,7 @@ async function start(folder) {
         const current = replicas.every((each) => each.current && each.offline !== true);
         return cluster?.leader !== undefined && replicas.length === 2 && current;
       };
-      await until('NATS is whole', takesPart, PATIENCE_MS);
+      await until('the NATS stream has a leader and all replicas are current', takesPart, PATIENCE_MS);
     },
     kill: (/** @type {string} */ id) => processes.kill(id),
     launch: (/** @type {string} */ id) => processes.launch(id),

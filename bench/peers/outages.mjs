@@ -1,21 +1,23 @@
-/** Owns kill -9 of a system's leader, as the client loop that is the same for every system sees it. */
+/** Measures the write outage after `kill -9` of a system's leader, with the same client loop for every system. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { summary } from '../lib/stats.mjs';
 import { inTime, until } from '../lib/until.mjs';
 import { PATIENCE_MS } from './system.mjs';
 import { PeerWriter } from './writer.mjs';
 
-/** How long a client writes before each kill, and up to how much longer, in milliseconds. */
+/**
+ * Time for which the client writes before each kill, in milliseconds. A random delay of up to `JITTER_MS` is added.
+ */
 const CALM_MS = 300;
 const JITTER_MS = 200;
 
-/** Time for one round in milliseconds; when the rounds need more, fewer are measured and it is said. */
+/** Time budget per round in milliseconds. If the total is exceeded, the remaining rounds are skipped. */
 const ROUND_BUDGET_MS = 20_000;
 
 /** @typedef {Awaited<ReturnType<typeof measureOutages>>} Outages */
 
 /**
- * @param {import('./system.mjs').Cluster} cluster Whole.
+ * @param {import('./system.mjs').Cluster} cluster A cluster whose servers are all running and caught up.
  * @param {number} rounds
  * @param {(what: string) => void} progress
  */
@@ -48,7 +50,7 @@ async function leaderOf(cluster) {
     leader = await cluster.leader();
     return true;
   };
-  await until('somebody leads', look, PATIENCE_MS);
+  await until('the cluster has a leader', look, PATIENCE_MS);
   return leader;
 }
 

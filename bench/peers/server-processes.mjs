@@ -1,8 +1,11 @@
-/** Owns the processes of another system: started, killed and started again by name, and ended with this one. */
+/**
+ * Starts, kills and restarts the server processes of etcd and NATS. All of them are killed when the benchmark
+ * exits.
+ */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 
-/** Lines of each server's log that are kept for the case that something goes wrong. */
+/** Number of recent log lines to retain, which are printed if a server exits unexpectedly. */
 const LOG_LINES_KEPT = 20;
 
 /** @type {Set<import('node:child_process').ChildProcess>} */
@@ -13,8 +16,8 @@ process.once('exit', () => {
 });
 
 /**
- * A program that is installed: what to start, and its version. Debian puts servers where the PATH of a user does not
- * look.
+ * Returns the path and version of an installed program, or undefined if it is not found. Also checks /usr/sbin,
+ * because Debian installs servers there and it is not on a regular user's PATH.
  *
  * @param {string} name
  * @returns {{ readonly path: string, readonly version: string } | undefined}
@@ -39,7 +42,7 @@ export class ServerProcesses {
 
   /**
    * @param {string} program
-   * @param {ReadonlyMap<string, readonly string[]>} args Of each server, by its name.
+   * @param {ReadonlyMap<string, readonly string[]>} args Command-line arguments, by server ID.
    */
   constructor(program, args) {
     this.#program = program;
@@ -47,7 +50,11 @@ export class ServerProcesses {
     for (const id of this.#args.keys()) this.launch(id);
   }
 
-  /** @param {string} id Of a server that is not running. */
+  /**
+   * Starts a server process.
+   *
+   * @param {string} id ID of a server that is not running.
+   */
   launch(id) {
     const child = spawn(this.#program, [...(this.#args.get(id) ?? [])], {
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -63,14 +70,14 @@ export class ServerProcesses {
     child.once('exit', (code, signal) => {
       running.delete(child);
       if (this.#children.get(id) !== child) return;
-      process.stderr.write(`bench: ${this.#program} ${id} ended by itself (${signal ?? code})\n`);
+      process.stderr.write(`bench: ${this.#program} ${id} exited unexpectedly (${signal ?? code})\n`);
       process.stderr.write(`${this.#log.join('\n')}\n`);
       process.exit(1);
     });
   }
 
   /**
-   * kill -9. The signal is sent when this returns; the promise resolves when the process is gone.
+   * Sends SIGKILL to a server synchronously. The promise resolves when the process has exited.
    *
    * @param {string} id
    * @returns {Promise<unknown>}
@@ -84,7 +91,7 @@ export class ServerProcesses {
     return gone;
   }
 
-  /** Ends all of them. */
+  /** Kills all servers. */
   async stop() {
     await Promise.all([...this.#children.keys()].map((id) => this.kill(id)));
   }

@@ -1,22 +1,22 @@
-/** Owns what is measured of systems that nobody disturbs: records a second, and how long one alone takes. */
+/** Measures the throughput and single-record latency of each system without faults. */
 import { spawn } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 import { closedLoop } from '../lib/closed-loop.mjs';
 import { percentile } from '../lib/stats.mjs';
 
 /**
- * Each of the three loads before the first round, in seconds: code that is compiled while it runs. A new process of
- * Node takes about ten seconds of load until it is as fast as it will be.
+ * Warm-up time for each of the three workloads before the first round, in seconds. A new Node process needs about
+ * ten seconds under load for JIT compilation.
  */
 const WARM_UP_SECONDS = 4;
 
-/** The same load before each that counts, in seconds: connections that have rested. */
+/** Unmeasured lead-in before each workload, which warms up idle connections, in seconds. */
 const LEAD_IN_SECONDS = 0.5;
 
-/** Between two loads, in milliseconds: what the one before has left over is not the next one's. */
+/** Delay between workloads in milliseconds, so that background work from one does not affect the next. */
 const CALM_MS = 500;
 
-/** Bound of one write, in milliseconds: nobody is killed here, so a longer one is a failure. */
+/** Timeout for each write in milliseconds. No faults are injected here, so a timeout fails the benchmark. */
 const WRITE_TIMEOUT_MS = 10_000;
 
 const VALUE_BYTES_SMALL = 100;
@@ -27,7 +27,7 @@ const FIGURES = /** @type {const} */ (['per_second_100b', 'per_second_1kb', 'alo
 /** @typedef {Record<(typeof FIGURES)[number], number>} Figures */
 
 /**
- * One client of one system, and what its rounds brought, a value each.
+ * Results for one client of one system. Each metric has one value per round.
  *
  * @typedef {{ system: string, client: string } & Record<(typeof FIGURES)[number], number[]>} Measured
  */
@@ -35,14 +35,14 @@ const FIGURES = /** @type {const} */ (['per_second_100b', 'per_second_1kb', 'alo
 /** @typedef {{ readonly system: import('./system.mjs').System, readonly cluster: import('./system.mjs').Cluster }} Started */
 
 /**
- * Every client of every system in each round, each round beginning with another one: what the machine does meanwhile
- * is spread over all of them.
+ * Runs every client of every system once per round. The order rotates between rounds, so that noise on the machine
+ * is spread across all clients.
  *
- * @param {readonly Started[]} started Whole. Those whose turn it is not are idle.
+ * @param {readonly Started[]} started Healthy clusters. Each is idle while another is measured.
  * @param {object} options
- * @param {string} options.folder On the file system of the data.
+ * @param {string} options.folder A directory on the file system that holds the data.
  * @param {number} options.rounds
- * @param {number} options.seconds Of one load.
+ * @param {number} options.seconds Duration of each workload.
  * @param {(what: string) => void} options.progress
  * @returns {Promise<readonly Measured[]>}
  */
@@ -55,7 +55,7 @@ export async function measureSpeed(started, { folder, rounds, seconds, progress 
     }));
   });
   for (const { cluster, client, measured } of all) {
-    progress(`warm-up: ${measured.system}, ${measured.client}`);
+    progress(`warming up: ${measured.system}, ${measured.client}`);
     await measureOnce(cluster, client, { folder, seconds: WARM_UP_SECONDS });
   }
   for (let round = 0; round < rounds; round += 1) {
@@ -63,7 +63,9 @@ export async function measureSpeed(started, { folder, rounds, seconds, progress 
       const next = all[(round + turn) % all.length];
       if (next === undefined) continue;
       const { cluster, client, measured } = next;
-      progress(`speed, round ${round + 1} of ${rounds}: ${measured.system}, ${measured.client}`);
+      progress(
+        `throughput and latency, round ${round + 1} of ${rounds}: ${measured.system}, ${measured.client}`,
+      );
       const figures = await measureOnce(cluster, client, { folder, seconds });
       for (const name of FIGURES) measured[name].push(figures[name]);
     }
@@ -72,7 +74,7 @@ export async function measureSpeed(started, { folder, rounds, seconds, progress 
 }
 
 /**
- * The median of each figure.
+ * Returns the median of each metric across the rounds.
  *
  * @param {Measured} measured
  * @returns {Figures}
@@ -83,7 +85,7 @@ export function mediansOf(measured) {
 }
 
 /**
- * The three loads of one client, one after the other.
+ * Runs one client's three workloads in sequence: single-record latency, 100 B throughput and 1 KB throughput.
  *
  * @param {import('./system.mjs').Cluster} cluster
  * @param {import('./system.mjs').SpeedClient} client
@@ -108,7 +110,8 @@ async function measureOnce(cluster, client, { folder, seconds }) {
 }
 
 /**
- * A flood for clients that send one record a call: this many calls in flight, each followed at once by the next.
+ * Returns a throughput workload for a client that sends one record per call. The workload keeps `inFlight` calls in
+ * flight.
  *
  * @param {import('./system.mjs').Write} write
  * @param {number} inFlight
@@ -133,8 +136,8 @@ function nothingOf(system, client) {
 }
 
 /**
- * Writes out what is in memory only, so that nobody pays for what another has left to the kernel, then lets the machine
- * come to rest. A system without sync(1) goes without.
+ * Flushes the file system and waits briefly, so that one system's dirty pages do not slow down the next. The flush
+ * is skipped if sync(1) is not installed.
  *
  * @param {string} folder
  */

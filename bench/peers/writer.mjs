@@ -1,13 +1,13 @@
-/** Owns the client loop that is the same for every system: one write in flight, the next as soon as it ended. */
+/** The client loop that the failover benchmark uses for every system. It always has one write in flight. */
 import { setTimeout as pause } from 'node:timers/promises';
 
 /**
- * Bound of one call in milliseconds, the same for every system. A system may leave a call that it has lost without
- * an answer (etcd: up to 7 s), so a client that means to go on writing has to give up itself.
+ * Timeout for each call in milliseconds, which is the same for every system. A system may not respond to a request
+ * that was lost with its leader (etcd takes up to 7 s), so the client must time out to continue writing.
  */
 const CALL_TIMEOUT_MS = 250;
 
-/** Pause after a failed call in milliseconds; the next call goes to the next endpoint. */
+/** Backoff after a failed call in milliseconds. The next call goes to the next endpoint. */
 const PAUSE_MS = 2;
 
 const VALUE_BYTES = 100;
@@ -29,7 +29,7 @@ export class PeerWriter {
   }
 
   /**
-   * When the next acknowledgement arrived of a write that was sent at `fromMs` or later.
+   * Resolves with the time of the first acknowledgement of a write that was sent at or after `fromMs`.
    *
    * @param {number} fromMs
    * @returns {Promise<number>}

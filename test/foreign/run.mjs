@@ -1,9 +1,14 @@
-// Runs test suites that others wrote for Kafka, and programs that use Kafka's clients, against clusters of this build:
+// Runs third-party Kafka client test suites and integration tests against clusters of this build:
 //
 //     npm run test:foreign [-- SUITE...]
 //
-// suites.json has for each suite the tests that pass, a list that only grows, and for each one that does not why. Anything else is
-// an error. What a suite needs is fetched by the tools of its language; one whose tools are missing is skipped, by name.
+// For each suite, suites.json lists the tests that must pass (`passing`), the known failures with their reasons
+// (`gaps`), and the tests that are not run or counted (`excluded`). Only tests that need a broker are counted. Any
+// failure that is not listed in `gaps` fails the run. Never remove a test from `passing` because it has started to
+// fail.
+//
+// Each suite downloads its dependencies with its language's package manager. A suite is skipped if its tools are
+// not installed.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -38,12 +43,16 @@ function isThere(tool) {
   }
 }
 
-/** True when a name stands in a list, or an entry of it that ends with "*" begins the name. */
+/** Returns whether `list` contains `name`. An entry that ends with "*" matches by prefix. */
 function isListed(list, name) {
   return list.some((each) => (each.endsWith('*') ? name.startsWith(each.slice(0, -1)) : name === each));
 }
 
-/** Says how a suite went. @returns {boolean} False when its lists do not say the same */
+/**
+ * Prints the results of a suite.
+ *
+ * @returns {boolean} False if a test in `passing` did not pass, or if a failure is not listed in `gaps`.
+ */
 function report(name, { passed, failed }, { passing, gaps, excluded = [] }) {
   const lost = passing.filter((each) => !passed.includes(each));
   const unexplained = failed.filter((each) => !passing.includes(each) && !isListed(Object.keys(gaps), each));
@@ -51,10 +60,10 @@ function report(name, { passed, failed }, { passing, gaps, excluded = [] }) {
   console.log(`${name}: ${passed.length} of ${passed.length + failed.length} broker tests passed`);
   for (const [gap, why] of Object.entries(gaps)) console.log(`  known failure ${gap}: ${why}`);
   for (const tests of excluded) console.log(`  excluded: ${tests}`);
-  if (gained.length > 0) console.log(`  to be added to suites.json: ${JSON.stringify(gained)}`);
+  if (gained.length > 0) console.log(`  newly passing, add to suites.json: ${JSON.stringify(gained)}`);
   if (lost.length > 0) console.log(`  FAILED: ${lost.join(', ')}`);
   if (unexplained.length > 0)
-    console.log(`  FAILED, and suites.json does not say why: ${unexplained.join(', ')}`);
+    console.log(`  FAILED and not listed as a known failure in suites.json: ${unexplained.join(', ')}`);
   return lost.length + unexplained.length === 0;
 }
 
@@ -65,10 +74,11 @@ const lists = JSON.parse(readFileSync(join(import.meta.dirname, 'suites.json'), 
 const wanted = process.argv.slice(2);
 for (const name of wanted.length > 0 ? wanted : Object.keys(SUITES)) {
   const suite = SUITES[name];
-  if (suite === undefined) throw new Error(`there is no suite ${name}: ${Object.keys(SUITES).join(', ')}`);
+  if (suite === undefined)
+    throw new Error(`unknown suite ${name}; expected one of ${Object.keys(SUITES).join(', ')}`);
   const missing = suite.tools.filter((tool) => !isThere(tool));
   if (missing.length > 0) {
-    console.log(`${name}: skipped, as there is no ${missing.join(' and no ')}`);
+    console.log(`${name}: skipped because these tools are not installed: ${missing.join(', ')}`);
     continue;
   }
   const folder = mkdtempSync(join(tmpdir(), 'bellwether-foreign-'));

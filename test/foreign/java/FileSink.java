@@ -11,7 +11,7 @@ import org.apache.kafka.connect.sink.SinkConnector;
 import org.apache.kafka.connect.sink.SinkRecord;
 import org.apache.kafka.connect.sink.SinkTask;
 
-/** A sink of Kafka Connect: each record becomes a line of "file". */
+/** A Kafka Connect sink connector that appends each record value as a line to the configured "file". */
 public class FileSink extends SinkConnector {
   private Map<String, String> settings;
 

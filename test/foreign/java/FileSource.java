@@ -11,7 +11,10 @@ import org.apache.kafka.connect.source.SourceConnector;
 import org.apache.kafka.connect.source.SourceRecord;
 import org.apache.kafka.connect.source.SourceTask;
 
-/** A source of Kafka Connect: the lines of "file" go to "topic", from where it was when it stopped. */
+/**
+ * A Kafka Connect source connector that sends each line of the configured "file" to "topic". After a restart, it resumes from
+ * the stored source offset.
+ */
 public class FileSource extends SourceConnector {
   private Map<String, String> settings;
 
@@ -71,7 +74,7 @@ public class FileSource extends SourceConnector {
         for (var line = file.readLine(); line != null; line = file.readLine()) {
           var text = new String(line.getBytes(StandardCharsets.ISO_8859_1), StandardCharsets.UTF_8);
           var offset = Map.of("position", file.getFilePointer());
-          // All to partition 0: only there do the lines keep their order.
+          // Send every line to partition 0, because records are ordered only within a partition.
           records.add(new SourceRecord(partition, offset, topic, 0, Schema.STRING_SCHEMA, text));
         }
       } catch (IOException error) {

@@ -6,7 +6,10 @@ import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.kstream.Produced;
 
-/** Counts the words of the topic "lines" into the topic "counts" until it is killed. Arguments: brokers, folder for its state. */
+/**
+ * A Kafka Streams application that counts the words in the topic "lines" and writes the totals to the topic "counts".
+ * Arguments: the bootstrap servers and the state directory.
+ */
 public class WordCount {
   public static void main(String[] args) {
     var settings = new Properties();

@@ -7,7 +7,7 @@ import { each, start, until } from './programs.mjs';
 const LINES = 1_000;
 const WITHIN_MS = 300_000;
 
-/** Kafka Connect carries the lines of a file through a topic into another file. */
+/** Tests that Kafka Connect copies the lines of a file through a topic into another file. */
 export const connect = {
   tools: ['java', 'mvn'],
   async run({ kafkaBrokers }, folder) {
@@ -30,7 +30,10 @@ export const connect = {
       });
     const run = (kind, ...files) =>
       start('java', java(`org.apache.kafka.connect.cli.Connect${kind}`, ...files));
-    /** The two connectors of a test, and what puts lines in and waits until they have come out. */
+    /**
+     * Returns the source and sink connector configs, and a `carry` function that appends lines to the input file
+     * and waits for them in the output file.
+     */
     const fileToFile = (topic) => {
       const [from, to] = [join(folder, `${topic}.in`), join(folder, `${topic}.out`)];
       writeFileSync(from, '');
@@ -44,7 +47,7 @@ export const connect = {
           appendFileSync(from, lines.join(''));
           const isThere = async () =>
             existsSync(to) && readFileSync(to, 'utf8') === readFileSync(from, 'utf8');
-          await until(`${written} lines came out of ${topic}`, isThere, WITHIN_MS);
+          await until(`the sink has written ${written} lines from ${topic}`, isThere, WITHIN_MS);
         },
       };
     };
@@ -63,7 +66,7 @@ export const connect = {
           await carry().finally(() => program.stop());
         }
       },
-      async 'distributed, by two workers of which one ends'() {
+      async 'distributed, with two workers, one of which stops'() {
         const { source, sink, carry } = fileToFile('shared');
         const ports = await freePorts(2);
         const topics = ['config', 'offset', 'status'].flatMap((kind) => [
@@ -81,7 +84,11 @@ export const connect = {
             const body = JSON.stringify(config);
             const request = { method: 'PUT', headers: { 'content-type': 'application/json' }, body };
             const url = `http://${HOST}:${ports[1]}/connectors/${name}/config`;
-            await until(`${name} is made`, async () => (await fetch(url, request)).ok, WITHIN_MS);
+            await until(
+              `connector ${name} is created`,
+              async () => (await fetch(url, request)).ok,
+              WITHIN_MS,
+            );
           }
           await carry();
           await workers[0].stop();

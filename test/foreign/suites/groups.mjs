@@ -9,7 +9,10 @@ const RECORDS = 3_000;
 const WITHIN_MS = 300_000;
 const SESSION = { sessionTimeout: 6_000, heartbeatInterval: 500 };
 
-/** Each client: a function that writes a value, one that has a member of the group read, and one that ends all of it. */
+/**
+ * Client adapters by package name. Each provides `write` to produce a value, `join` to add a consumer to the group,
+ * and `end` to close all of its clients.
+ */
 const CLIENTS = {
   async kafkajs(brokers, topic) {
     const kafka = new Kafka({ brokers, logLevel: logLevel.NOTHING });
@@ -41,7 +44,7 @@ const CLIENTS = {
       join: async (onValue) => {
         const consumer = new Consumer({ ...base, groupId: topic, deserializers: stringDeserializers });
         open.push(consumer);
-        // Whoever gives up reads no more, which shows in the end.
+        // Ignore consumer errors. A failed consumer stops reading, which the final record count detects.
         consumer.on('error', () => undefined);
         const stream = await consumer.consume({ topics: [topic], mode: 'earliest', ...SESSION });
         stream.on('error', () => undefined);
@@ -52,7 +55,10 @@ const CLIENTS = {
   },
 };
 
-/** Clients of Node that bring no tests along: three consumers share a topic out while brokers are killed. */
+/**
+ * Tests Node clients whose packages include no test suite. A group of three consumers reads a topic while brokers
+ * are killed.
+ */
 export const groups = {
   tools: ['npm'],
   async run(cluster) {
@@ -70,7 +76,11 @@ export const groups = {
         for (let n = 0; n < RECORDS; n++) await write(String(n));
         isWriting = false;
         await killing;
-        await until(`all is read (${read.size} of ${RECORDS})`, async () => read.size === RECORDS, WITHIN_MS);
+        await until(
+          `all records are consumed (${read.size} of ${RECORDS} when the wait started)`,
+          async () => read.size === RECORDS,
+          WITHIN_MS,
+        );
         await end();
         const kafka = new Kafka({ brokers: cluster.kafkaBrokers, logLevel: logLevel.NOTHING }).admin();
         await kafka.connect();
@@ -79,7 +89,7 @@ export const groups = {
         equal(
           offsets.reduce((sum, { high }) => sum + Number(high), 0),
           RECORDS,
-          'each is there once',
+          'the topic must contain each record exactly once',
         );
       },
     ]);

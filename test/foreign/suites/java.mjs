@@ -1,11 +1,14 @@
-/** Kafka's own clients, as Maven installs them, and the programs of ../java that use them. */
+/** Installs the Apache Kafka Java libraries with Maven and compiles the test programs in ../java. */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 
 const QUIET = '-Dorg.slf4j.simpleLogger.defaultLogLevel=error';
 const SOURCES = join(import.meta.dirname, '../java');
 
-/** @returns {(name: string, ...args: string[]) => string[]} The arguments with which `java` runs a class of it */
+/**
+ * @returns {(name: string, ...args: string[]) => string[]} A function that returns the `java` arguments for running
+ * the class `name`.
+ */
 export function installJava(folder) {
   const lib = join(folder, 'lib');
   const pom = join(SOURCES, 'pom.xml');

@@ -14,7 +14,10 @@ const FEATURES = [
   'idempotent-producer',
 ];
 
-/** Values in the order in which a verifiable tool says that it has written or read them. */
+/**
+ * Returns the record values from all `event` lines in the JSON output of VerifiableProducer or VerifiableConsumer,
+ * in order.
+ */
 function valuesOf(output, event) {
   return output
     .split('\n')
@@ -24,7 +27,7 @@ function valuesOf(output, event) {
     .map(({ value }) => Number(value));
 }
 
-/** Kafka's own clients, by the tools that Kafka tests them with. */
+/** Tests the Kafka Java client with the tools from Apache Kafka's own system tests. */
 export const kafkaTools = {
   tools: ['java', 'mvn'],
   async run(cluster, folder) {
@@ -48,7 +51,7 @@ export const kafkaTools = {
         const client = await cluster.client();
         await client.admin.createTopic('verified', { partitions: 6 });
         const settings = join(folder, 'producer.properties');
-        // By itself this tool tries nothing again.
+        // VerifiableProducer disables retries by default.
         writeFileSync(settings, 'retries=1000000\nenable.idempotence=true\n');
         const members = [1, 2, 3].map(() => start('java', readAll('verifying')));
         const bounds = [
@@ -68,12 +71,20 @@ export const kafkaTools = {
         await written;
         const all = Array.from({ length: RECORDS }, (_, n) => n).join();
         const inOrder = (values) => values.sort((a, b) => a - b).join();
-        equal(inOrder(valuesOf(producer.output, 'producer_send_success')), all, 'each is acknowledged');
+        equal(
+          inOrder(valuesOf(producer.output, 'producer_send_success')),
+          all,
+          'every record must be acknowledged',
+        );
         const alone = await outputOf('java', readAll('afterwards', '--max-messages', String(RECORDS)));
-        equal(inOrder(valuesOf(alone, 'record_data')), all, 'each is there once');
+        equal(
+          inOrder(valuesOf(alone, 'record_data')),
+          all,
+          'the topic must contain each record exactly once',
+        );
         await Promise.all(members.map((member) => member.stop()));
         const shared = members.flatMap(({ output }) => valuesOf(output, 'record_data'));
-        equal(inOrder([...new Set(shared)]), all, 'the group has read each');
+        equal(inOrder([...new Set(shared)]), all, 'the consumer group must read every record');
       },
     });
   },

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { each } from './programs.mjs';
 
-/** Kafka's command line of librdkafka, in the release that Linux distributions have. */
+/** Tests the installed version of kcat, a command-line Kafka client based on librdkafka. */
 export const kcat = {
   tools: ['kcat'],
   async run({ kafkaBrokers }) {
@@ -45,7 +45,7 @@ export const kcat = {
           'by-gzip',
         ];
         deepEqual(sorted(ask(group)), [...lines, ...lines].sort());
-        // What was read is committed.
+        // The first run committed its offsets, so the second run reads no records.
         equal(ask(group), '');
       },
       '-Q': () => {
@@ -53,11 +53,11 @@ export const kcat = {
         match(ask(['-Q', '-t', 'asked:0:-1']), /offset 3$/m);
         match(ask(['-Q', '-t', 'asked:0:0']), /offset 0$/m);
       },
-      'headers, and records without a value': () => {
+      'headers and null values': () => {
         ask(['-P', '-t', 'headed', '-K:', '-Z', '-H', 'colour=red'], 'key:');
         equal(read('headed', '-f', '%k %S %h').trim(), 'key -1 colour=red');
       },
-      'a producer that is idempotent': () => {
+      'idempotent producer': () => {
         ask(['-P', '-t', 'once', '-p', '0', '-X', 'enable.idempotence=true'], 'a\nb');
         equal(ask(['-C', '-t', 'once', '-o', 'beginning', '-e']), 'a\nb\n');
       },

@@ -5,21 +5,24 @@ import { join } from 'node:path';
 import { installNpm } from './npm.mjs';
 import { outputOf } from './programs.mjs';
 
-/** Brings the source of librdkafka along, tests included. */
+/** An npm package that bundles the librdkafka source code, including its tests. */
 const PACKAGE = '@confluentinc/kafka-javascript@1.11.1';
 
-/** Tests at a time: most of them wait most of the time. */
+/** Number of tests to run concurrently. Most tests spend most of their time waiting. */
 const AT_ONCE = 4;
-/** Of one test file. */
+/** Timeout for one test file, in milliseconds. */
 const TEST_MS_MAX = 600_000;
 
-/** Tests of what is not served: transactions, and share groups from 0170 on. */
+/**
+ * Tests of unsupported features: the transaction tests, and the share group tests numbered `SHARE_GROUPS` or
+ * higher.
+ */
 const TRANSACTIONS = ['0098', '0103', '0129'];
 const SHARE_GROUPS = '0170';
 /** Tests that use only librdkafka's mock cluster, although they are not marked as local. */
 const MOCK_ONLY = ['0068', '0139', '0150'];
 
-/** Takes minutes; what is built already stays. */
+/** Builds librdkafka and its tests. The first build takes several minutes, and later builds are incremental. */
 function build(cwd) {
   const options = { cwd, stdio: 'ignore' };
   if (!existsSync(join(cwd, 'Makefile.config'))) {
@@ -30,7 +33,10 @@ function build(cwd) {
   }
 }
 
-/** The tests of the C client that need brokers, under kcat and the clients of Python, Go, .NET and others. */
+/**
+ * Runs the broker tests of librdkafka, the C library on which kcat and the Confluent Python, Go and .NET clients
+ * are based.
+ */
 export const librdkafka = {
   tools: ['gcc', 'g++', 'make', 'npm'],
   async run({ kafkaBrokers }, folder) {
@@ -54,7 +60,7 @@ export const librdkafka = {
     const work = async () => {
       for (let number = waiting.shift(); number !== undefined; number = waiting.shift()) {
         const options = { cwd: tests, env: { ...env, TESTS: number }, timeout: TEST_MS_MAX };
-        // Without those that need no broker, and those that fail with Kafka.
+        // -L skips local tests, which need no broker. -K skips tests that librdkafka marks as known issues.
         const output = await outputOf('./test-runner', ['-L', '-K', '-p1'], options);
         const states = output.matchAll(/(\d{4}_\w+) +\| +(PASSED|FAILED|RUNNING) /g);
         for (const [, name, state] of states) results.set(name, state === 'PASSED');

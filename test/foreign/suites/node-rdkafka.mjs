@@ -5,14 +5,14 @@ import { installNpm } from './npm.mjs';
 import { outputOf } from './programs.mjs';
 
 const PACKAGE = 'node-rdkafka@3.6.1';
-/** What its tests are run by. */
+/** The test runner that node-rdkafka uses. */
 const RUNNER = 'mocha@10.8.2';
 
-/** There are no transactions. */
+/** The excluded test file. It covers transactions, which are not supported. */
 const LEFT_OUT = 'producer-transaction.spec.js';
-/** Topics that its tests expect. */
+/** Topics that must exist before the tests run. */
 const TOPICS = ['test', 'test2', 'test3', 'test4', 'test5', 'test6'];
-/** Of one test, and of the hooks around it. */
+/** Timeout for each test and each hook, in milliseconds. */
 const TEST_MS_MAX = 30_000;
 
 async function createTopics(brokers) {
@@ -22,7 +22,7 @@ async function createTopics(brokers) {
   await admin.disconnect();
 }
 
-/** The tests of the client for Node that is built on librdkafka. */
+/** Runs the end-to-end tests of node-rdkafka, a Node client based on librdkafka. */
 export const nodeRdkafka = {
   tools: ['gcc', 'g++', 'make', 'npm', 'python3'],
   async run({ kafkaBrokers }) {
@@ -39,7 +39,8 @@ export const nodeRdkafka = {
     const names = (await mocha('--dry-run', ...files)).tests.map(({ fullTitle }) => fullTitle);
     const passed = [];
     const failed = [];
-    // Each in a process of its own, as one that hangs would take the others with it; one after the other, as they share their topics.
+    // Run each test in its own process so that a hang cannot affect other tests. The tests run sequentially because
+    // they share topics.
     for (const name of new Set(names)) {
       const { failures } = await mocha('--timeout', String(TEST_MS_MAX), '--fgrep', name, ...files);
       (failures.length === 0 ? passed : failed).push(name);

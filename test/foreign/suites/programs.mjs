@@ -1,23 +1,26 @@
-/** What suites share: other programs, and tests of our own that use them. */
+/** Helpers shared by the suites for running external programs and integration tests. */
 import { execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
 import { until } from '../../../bench/lib/until.mjs';
 
 const OUTPUT_BYTES_MAX = 256 * 1024 * 1024;
 const PROGRAM_MS_MAX = 600_000;
-/** Longest time in which a program may end in order. */
+/** Time allowed for a program to exit after SIGTERM before it is killed, in milliseconds. */
 const STOP_MS_MAX = 10_000;
 
 const runFile = promisify(execFile);
 
-/** What a program prints; also of one that ends with an error, as suites do when a test fails. */
+/**
+ * Runs a program and returns its standard output. The exit code is ignored, because a test suite exits with an
+ * error if any test fails.
+ */
 export async function outputOf(command, args, options = {}) {
   const bounds = { maxBuffer: OUTPUT_BYTES_MAX, timeout: PROGRAM_MS_MAX };
   const { stdout } = await runFile(command, args, { ...bounds, ...options }).catch((error) => error);
   return String(stdout);
 }
 
-/** A program that runs until `stop`. */
+/** Starts a program that runs until it exits or `stop` is called, and captures its output. */
 export function start(command, args) {
   const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'] });
   const said = { text: '' };
@@ -44,7 +47,10 @@ export function start(command, args) {
   };
 }
 
-/** Runs tests one after the other; one that throws has failed, and says why. */
+/**
+ * Runs tests sequentially and returns the names of those that passed and failed. A test fails by throwing, and its
+ * error message is printed.
+ */
 export async function each(tests) {
   const passed = [];
   const failed = [];
@@ -60,7 +66,10 @@ export async function each(tests) {
   return { passed, failed };
 }
 
-/** Kills (-9) one broker after the other, each once the one before is back, for as long as `isGoingOn`. */
+/**
+ * Kills and restarts the brokers one at a time while `isGoingOn` returns true. Each broker rejoins the cluster
+ * before the next is killed.
+ */
 export async function killInTurn(cluster, isGoingOn) {
   for (let nth = 0; isGoingOn(); nth++) {
     const id = cluster.ids[nth % cluster.ids.length];

@@ -8,7 +8,10 @@ const LINE = 'A rose is a rose is a rose';
 const COUNTED = { a: 3, is: 2, rose: 3 };
 const WITHIN_MS = 300_000;
 
-/** A word count with Kafka Streams, at least once: its members, repartitioned records and changelogs. */
+/**
+ * Tests an at-least-once Kafka Streams word count, which exercises group membership, repartition topics and
+ * changelog topics.
+ */
 export const streams = {
   tools: ['java', 'mvn'],
   async run(cluster, folder) {
@@ -33,7 +36,11 @@ export const streams = {
     const counted = (isRight) => {
       const areRight = async () =>
         Object.entries(COUNTED).every(([word, n]) => isRight(counts.get(word), n * lines));
-      return until(`all of ${lines} lines are counted: ${JSON.stringify([...counts])}`, areRight, WITHIN_MS);
+      return until(
+        `all ${lines} lines are counted (counts when the wait started: ${JSON.stringify([...counts])})`,
+        areRight,
+        WITHIN_MS,
+      );
     };
     const count = (name) => start('java', java('WordCount', cluster.kafkaBrokers.join(), join(folder, name)));
     let program = count('first');
@@ -43,7 +50,7 @@ export const streams = {
           for (let n = 0; n < 100; n++) await write();
           await counted((found, wanted) => found === wanted);
         },
-        async 'a program without state goes on from the changelog'() {
+        async 'an instance without local state restores it from the changelog'() {
           await program.stop();
           program = count('second');
           for (let n = 0; n < 100; n++) await write();
@@ -56,7 +63,7 @@ export const streams = {
           while (performance.now() < untilMs) await write();
           isWriting = false;
           await killing;
-          // At least once: what was not committed yet is counted again.
+          // With at-least-once processing, records after the last committed offset are counted again.
           await counted((found, wanted) => found >= wanted);
           ok(lines > 100, `only ${lines} lines were written`);
           equal(program.output.includes('FATAL'), false);
