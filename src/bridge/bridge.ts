@@ -1,4 +1,7 @@
-/** Owns the way of a message through the bridge: read, put in order, served, answered; and the end. */
+/**
+ * The bridge's main loop: reads JSON-line requests, queues and serves them, writes replies, and shuts down at the
+ * end of input.
+ */
 import type { Readable, Writable } from 'node:stream';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { CallBudget } from './call-budget.js';
@@ -11,35 +14,38 @@ import { MessageQueue } from './message-queue.js';
 import { type Reply, ReplyWriter } from './replies.js';
 import { type OpenCluster, Session } from './session.js';
 
-/** Messages in flight beyond which the input is not read. */
+/** Maximum number of requests in flight. The bridge stops reading input at this limit. */
 export const IN_FLIGHT_MAX = 64;
 
-/** How long messages in flight may take after the end of input. */
+/** Maximum time to wait for in-flight requests after the end of input. */
 export const DRAIN_MS = 15_000;
 
-/** How long closing the cluster may take. */
+/** Maximum time to wait for the cluster to close. */
 export const CLOSE_MS = 5000;
 
-/** What is said of a line that was not kept. */
-const TOO_LONG = `the line has more than ${LINE_SIZE_MAX_BYTES} bytes, and was dropped`;
+/** Error message for a line that exceeds the size limit. */
+const TOO_LONG = `line exceeds the maximum size of ${LINE_SIZE_MAX_BYTES} bytes`;
 
 export interface BridgeOptions {
-  /** JSON lines, UTF-8. */
+  /** Stream of requests, as UTF-8 JSON lines. */
   readonly input: Readable;
-  /** JSON lines, nothing else. The bridge does not end it. */
+  /** Stream for replies. The bridge writes only JSON lines to it and does not close it. */
   readonly output: Writable;
-  /** Takes one line of text for people, without an end of line. */
+  /** Receives each log message as one line without a line terminator. */
   readonly log: (line: string) => void;
   readonly openCluster: OpenCluster;
-  /** Default IN_FLIGHT_MAX. */
+  /** Maximum number of requests in flight. Defaults to `IN_FLIGHT_MAX`. */
   readonly inFlightMax?: number;
-  /** Default DRAIN_MS. */
+  /** Maximum time to wait for in-flight requests after the end of input. Defaults to `DRAIN_MS`. */
   readonly drainMs?: number;
 }
 
 /**
- * Serves messages until the input ends, answers what is in flight, closes the cluster, and resolves with the exit code: 1
- * when there were lines and none could be answered. Bad input is answered or logged; it never rejects.
+ * Serves requests until the input ends, waits for in-flight requests, and closes the cluster. Never rejects:
+ * invalid input causes an error reply or a log message.
+ *
+ * @returns The exit code, which is 1 if the input had non-blank lines but none was a message that could be replied
+ * to.
  */
 export async function runBridge(options: BridgeOptions): Promise<0 | 1> {
   return new Bridge(options).run();
@@ -53,7 +59,7 @@ class Bridge {
   readonly #queue: MessageQueue;
   readonly #writer: ReplyWriter;
   #hasRequest = false;
-  /** Lines before the first request that nobody could be answered for. */
+  /** Number of invalid lines ignored before the first request. */
   #ignored = 0;
 
   constructor(options: BridgeOptions) {
@@ -67,7 +73,7 @@ class Bridge {
     });
     this.#queue = new MessageQueue(options.inFlightMax ?? IN_FLIGHT_MAX);
     this.#writer = new ReplyWriter(options.output, (cause) => {
-      this.#log(`output: ${cause}; nobody is left to answer`);
+      this.#log(`cannot write replies, stopping: ${cause}`);
       this.#input.destroy();
     });
   }
@@ -76,23 +82,26 @@ class Bridge {
     try {
       for await (const frame of readFrames(this.#input)) await this.#take(frame);
     } catch (error) {
-      this.#log(`input: ${messageOf(error)}`);
+      this.#log(`cannot read input: ${messageOf(error)}`);
     }
     await this.#drain();
     await this.#close();
     return !this.#hasRequest && this.#ignored > 0 ? 1 : 0;
   }
 
-  /** Says why a line is ignored. Before the first request one cause has made them all useless: it is said once. */
+  /**
+   * Logs why a line is ignored. Before the first request, only the first invalid line is logged, because such lines
+   * usually have a common cause, such as a wrong encoding.
+   */
   #ignore(why: string): void {
     if (!this.#hasRequest) this.#ignored += 1;
     if (this.#ignored <= 1 || this.#hasRequest) this.#log(why);
   }
 
-  /** Resolves as soon as the next line may be read. */
+  /** Handles one input line. Resolves when the next line may be read. */
   async #take(frame: Frame): Promise<void> {
     if (frame.kind === 'blank') {
-      this.#log('an empty line was ignored');
+      this.#log('ignored an empty line');
       return;
     }
     if (frame.kind === 'unusable') {
@@ -102,8 +111,9 @@ class Bridge {
     const isTooLong = frame.kind === 'too_long';
     const envelope = parseEnvelope(isTooLong ? frame.envelope : frame.text);
     if (envelope.kind === 'unanswerable') {
-      const hint = this.#hasRequest || isTooLong ? '' : ' (each line is one message, as jq -c prints it)';
-      this.#ignore(`${isTooLong ? TOO_LONG : envelope.why}${hint}; nobody to answer, ignored`);
+      const hint =
+        this.#hasRequest || isTooLong ? '' : ' (write one JSON message per line, for example with jq -c)';
+      this.#ignore(`ignored a line without replying: ${isTooLong ? TOO_LONG : envelope.why}${hint}`);
       return;
     }
     this.#hasRequest = true;
@@ -113,7 +123,7 @@ class Bridge {
       return;
     }
     if (request.isReply && !isServed(request.type)) {
-      this.#log(`${describeRequest(request)} answers nothing that was asked, ignored`);
+      this.#log(`ignored an unexpected reply: ${describeRequest(request)}`);
       return;
     }
     await this.#queue.hasRoom();
@@ -123,10 +133,10 @@ class Bridge {
     else void this.#queue.add(request.src, label, serve);
   }
 
-  /** Answers one request. Never rejects. */
+  /** Serves one request and writes its reply. Never rejects. */
   async #serve(request: Request, isTooLong: boolean): Promise<void> {
-    const answer = isTooLong ? Promise.reject(malformed(TOO_LONG)) : this.#answer(request);
-    const reply = await answer.catch((error: unknown) => {
+    const result = isTooLong ? Promise.reject(malformed(TOO_LONG)) : this.#answer(request);
+    const reply = await result.catch((error: unknown) => {
       if (!isExpected(error)) this.#log(`${describeRequest(request)} failed: ${messageOf(error)}`);
       return errorReply(error);
     });
@@ -140,7 +150,7 @@ class Bridge {
     if (request.type === 'init') return this.#session.init(request);
     const serve = HANDLERS.get(request.type);
     if (serve === undefined) {
-      const text = `body.type: ${JSON.stringify(request.type.slice(0, 64))} is not served`;
+      const text = `body.type: unsupported message type ${JSON.stringify(request.type.slice(0, 64))}`;
       throw new BridgeError(MAELSTROM_CODE.NOT_SUPPORTED, text);
     }
     return serve(request, { ...this.#session.tools(), budget: new CallBudget() });
@@ -150,7 +160,7 @@ class Bridge {
     const isDone = this.#queue.isIdle().then(() => this.#writer.flush());
     if (!(await settlesWithin(isDone, this.#drainMs))) {
       for (const label of this.#queue.labels) {
-        this.#log(`${label} was not answered within ${this.#drainMs} ms of the end of input`);
+        this.#log(`${label} did not complete within ${this.#drainMs} ms after the end of input`);
       }
     }
     this.#writer.close();
@@ -158,10 +168,10 @@ class Bridge {
 
   async #close(): Promise<void> {
     const isDone = this.#session.close().catch((error: unknown) => {
-      this.#log(`closing the cluster failed: ${messageOf(error)}`);
+      this.#log(`failed to close the cluster: ${messageOf(error)}`);
     });
     if (!(await settlesWithin(isDone, CLOSE_MS))) {
-      this.#log(`closing the cluster took longer than ${CLOSE_MS} ms`);
+      this.#log(`timed out after ${CLOSE_MS} ms waiting for the cluster to close`);
     }
   }
 }
@@ -178,7 +188,7 @@ function malformed(text: string): BridgeError {
   return new BridgeError(MAELSTROM_CODE.MALFORMED_REQUEST, text);
 }
 
-/** Resolves with whether `promise`, which must not reject, settles within `timeoutMs`. */
+/** Returns whether `promise` resolves within `timeoutMs`. The promise must not reject. */
 export async function settlesWithin(promise: Promise<unknown>, timeoutMs: number): Promise<boolean> {
   let timer: NodeJS.Timeout | undefined;
   const isLate = new Promise<boolean>((resolve) => {
@@ -191,12 +201,12 @@ export async function settlesWithin(promise: Promise<unknown>, timeoutMs: number
   }
 }
 
-/** Longest log line, in characters. */
+/** Maximum length of a log line, in characters. */
 const LOG_LINE_LENGTH_MAX = 500;
 
 const CONTROL_CHARACTERS = /[\u0000-\u001f\u007f-\u009f\u2028\u2029]/g;
 
-/** `text` with control characters escaped, cut where it is too long. */
+/** Truncates `text` to the maximum log line length and escapes control characters. */
 export function oneLine(text: string): string {
   const cut = text.length <= LOG_LINE_LENGTH_MAX ? text : `${text.slice(0, LOG_LINE_LENGTH_MAX - 3)}...`;
   return cut.replace(CONTROL_CHARACTERS, escaped);

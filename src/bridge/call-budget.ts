@@ -1,19 +1,22 @@
-/** Owns how long one message may take: all its SDK calls together stay below the asker's patience. */
+/** Tracks the deadline of one request, so that all of its SDK calls finish before the harness times out. */
 import type { CallOptions } from '../client/types/types.js';
 
-/** Time for all SDK calls of one message. Maelstrom gives up after 5000 ms. */
+/** Total timeout for all SDK calls of one request. It is below Maelstrom's client timeout of 5000 ms. */
 export const CALL_TIMEOUT_MS = 4000;
 
-/** The time left to one message. */
+/** The deadline shared by all SDK calls of one request. */
 export class CallBudget {
   readonly #deadlineMs = performance.now() + CALL_TIMEOUT_MS;
 
-  /** Milliseconds left, at least 1, so that a call that comes too late fails in its own words. */
+  /**
+   * Remaining time in milliseconds. It is at least 1, so that a call made after the deadline fails with the SDK's
+   * own timeout error.
+   */
   get leftMs(): number {
     return Math.max(1, Math.ceil(this.#deadlineMs - performance.now()));
   }
 
-  /** Options of the next SDK call. */
+  /** Returns options for the next SDK call, with the remaining time as the timeout. */
   call(): CallOptions {
     return { timeoutMs: this.leftMs };
   }

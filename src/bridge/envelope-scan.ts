@@ -1,9 +1,9 @@
 /**
- * Finds the sender and the number of a message in a line that is too long to be kept: it goes by in pieces, and only the
- * few fields that an answer needs are remembered. What is not JSON is not noticed.
+ * Extracts the sender and message ID from a line that is too long to buffer. The line is scanned incrementally, and
+ * only the fields needed for an error reply are retained. The scanner does not validate the JSON.
  */
 
-/** Longest source text of a field that is remembered, in bytes. */
+/** Maximum size of a retained field's JSON text, in bytes. */
 const FIELD_BYTES_MAX = 1024;
 
 const OUTER_FIELDS: ReadonlySet<string> = new Set(['src', 'dest']);
@@ -22,18 +22,18 @@ const CHARACTER = {
 
 const NULL = Buffer.from('null');
 
-/** One line; structure in UTF-8 is ASCII, so it is read byte by byte. */
+/** Scans one line byte by byte, which is safe in UTF-8 because all JSON structural characters are ASCII. */
 export class EnvelopeScan {
   readonly #outer = new Map<string, string>();
   readonly #body = new Map<string, string>();
   #depth = 0;
-  /** Whether depth 2 is within the body, and that is an object. */
+  /** Whether the value at nesting depth 2 is the `body` object. */
   #isInBody = false;
   #isInString = false;
   #isEscaped = false;
-  /** The string or literal that is read, or was read last. */
+  /** Bytes of the current or most recent string or literal. */
   #token: number[] = [];
-  /** Name of the member whose value comes; undefined where a name does. */
+  /** Name of the member whose value is expected next. Undefined if a member name is expected. */
   #name: string | undefined;
 
   push(bytes: Uint8Array): void {
@@ -43,7 +43,7 @@ export class EnvelopeScan {
     }
   }
 
-  /** The message with those of its fields that an answer needs, as JSON text. */
+  /** Returns a JSON message that contains only the fields needed for a reply. */
   envelope(): string {
     const body = members(this.#body);
     return `{${[...members(this.#outer), `"body":{${body.join()}}`].join()}}`;
@@ -72,7 +72,7 @@ export class EnvelopeScan {
       case CHARACTER.OPEN_OBJECT:
       case CHARACTER.OPEN_LIST:
         if (this.#depth === 1) this.#isInBody = this.#name === 'body' && byte === CHARACTER.OPEN_OBJECT;
-        this.#token = [...NULL]; // No field of an answer is an object or a list: that it is there is enough.
+        this.#token = [...NULL]; // Record a nested object or array as null, because only its presence matters.
         this.#endMember();
         this.#depth += 1;
         return;
@@ -97,7 +97,10 @@ export class EnvelopeScan {
     this.#token = [];
   }
 
-  /** One byte too many is kept of a field that is too long, so that its text is no JSON. */
+  /**
+   * Appends a byte to the current token. An oversized token is truncated one byte past the limit, which makes it
+   * invalid JSON.
+   */
   #keep(byte: number): void {
     if (this.#token.length <= FIELD_BYTES_MAX) this.#token.push(byte);
   }
@@ -107,7 +110,7 @@ function members(fields: ReadonlyMap<string, string>): string[] {
   return [...fields].map(([name, text]) => `"${name}":${text}`);
 }
 
-/** The text of a JSON string; undefined for anything else. */
+/** Parses a token as a JSON string. Returns undefined if the token is not a valid string. */
 function jsonText(token: readonly number[]): string | undefined {
   try {
     const value: unknown = JSON.parse(Buffer.from(token).toString());

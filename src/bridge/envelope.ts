@@ -1,42 +1,44 @@
-/** Owns the outer form of a message, {src, dest, body: {type, msg_id, ...}}, and who can be answered. */
+/**
+ * Parses the message envelope `{src, dest, body: {type, msg_id, ...}}` and determines whether a reply can be sent.
+ */
 import { messageOf } from './maelstrom-errors.js';
 import { memberSource } from './json-source.js';
 
-/** A message that can be answered. */
+/** A message with a valid `src` and `msg_id`, which are required to send a reply. */
 export interface Request {
   readonly src: string;
-  /** Undefined when it is missing or not a string. */
+  /** Destination node ID. Undefined if `dest` is missing or not a string. */
   readonly dest: string | undefined;
   readonly msgId: number;
-  /** Undefined when it is missing or not a string. */
+  /** Message type. Undefined if `body.type` is missing or not a string. */
   readonly type: string | undefined;
-  /** Whether it is itself an answer to something. */
+  /** Whether the message is itself a reply. */
   readonly isReply: boolean;
   readonly body: Readonly<Record<string, unknown>>;
-  /** Exact JSON source text of a field of the body. Undefined when there is none. */
+  /** Returns the exact JSON source text of a body field, or undefined if the field is missing. */
   source(field: string): string | undefined;
 }
 
-/** A message, or why nobody can be answered. */
+/** Result of parsing a line: a request, or the reason why no reply can be sent. */
 export type Envelope =
   | { readonly kind: 'request'; readonly request: Request }
   | { readonly kind: 'unanswerable'; readonly why: string };
 
-/** Reads one line. Never throws. */
+/** Parses one input line. Never throws. */
 export function parseEnvelope(line: string): Envelope {
   let message: unknown;
   try {
     message = JSON.parse(line);
   } catch (error) {
-    return unanswerable(`a line is not JSON: ${messageOf(error)}`);
+    return unanswerable(`invalid JSON: ${messageOf(error)}`);
   }
-  if (!isObject(message)) return unanswerable('a line is not a JSON object');
+  if (!isObject(message)) return unanswerable('message must be a JSON object');
   const { src, dest, body } = message;
   if (typeof src !== 'string') return unanswerable('src: must be a string');
   if (!isObject(body)) return unanswerable(`body: must be an object (from ${src})`);
   const { type, msg_id: msgId } = body;
   if (!isMsgId(msgId)) {
-    return unanswerable(`body.msg_id: must be an integer from 0 (${label(type)} from ${src})`);
+    return unanswerable(`body.msg_id: must be a non-negative integer (${label(type)} from ${src})`);
   }
   return {
     kind: 'request',
@@ -52,12 +54,12 @@ export function parseEnvelope(line: string): Envelope {
   };
 }
 
-/** A message in a log line. */
+/** Formats a request for log messages. */
 export function describeRequest({ type, src, msgId }: Request): string {
   return `${label(type)} from ${src} (msg_id ${msgId})`;
 }
 
-/** True for what JSON calls an object. */
+/** Returns whether `value` is a JSON object, as opposed to an array, null or a primitive. */
 export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
@@ -71,7 +73,7 @@ function isReplyType(type: unknown): boolean {
 }
 
 function label(type: unknown): string {
-  return typeof type === 'string' ? type : 'a message without type';
+  return typeof type === 'string' ? type : 'message without a type';
 }
 
 function unanswerable(why: string): Envelope {

@@ -1,6 +1,6 @@
 /**
- * Owns the creation of topics that a message names for the first time, as Kafka's
- * auto.create.topics.enable does. Remembers nothing but creations under way.
+ * Creates topics automatically on first use, like Kafka's `auto.create.topics.enable`. Only creations in progress
+ * are tracked, and existing topics are not cached.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { BellwetherClient, CallOptions, PartitionRef } from '../client/types/types.js';
@@ -8,16 +8,16 @@ import { BellwetherError } from '../errors/bellwether-error.js';
 import type { CallBudget } from './call-budget.js';
 import { isUnknownTopic } from './maelstrom-errors.js';
 
-/** Most partitions of a topic that the bridge creates. */
+/** Maximum number of partitions of an automatically created topic. */
 const PARTITIONS_PER_TOPIC_MAX = 64;
 
-/** How often a call is repeated while a broker has not yet heard of a topic that exists. */
+/** Maximum number of retries while a new topic's metadata propagates to the broker. */
 const LAG_RETRIES_MAX = 40;
 
-/** Pause before each repetition. */
+/** Backoff before each retry while topic metadata propagates. */
 const LAG_PAUSE_MS = 25;
 
-/** Runs calls on partitions whose topic may not exist yet. */
+/** Runs SDK calls on a partition and creates its topic if it does not exist. */
 export class FirstUse {
   readonly #client: BellwetherClient;
   readonly #creating = new Map<string, Promise<void>>();
@@ -27,9 +27,11 @@ export class FirstUse {
   }
 
   /**
-   * Runs `call`; when the topic does not exist, creates it with just enough partitions and runs it again.
-   * Rejects with UNKNOWN_TOPIC_OR_PARTITION when the topic exists with fewer partitions, or would
-   * need more than PARTITIONS_PER_TOPIC_MAX.
+   * Runs `call`. If the topic does not exist, creates it with the minimum number of partitions needed and retries
+   * the call.
+   *
+   * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION if the topic exists with too few partitions, or would need
+   * more than `PARTITIONS_PER_TOPIC_MAX`.
    */
   async run<Result>(
     ref: PartitionRef,
@@ -53,7 +55,7 @@ export class FirstUse {
     }
   }
 
-  /** Concurrent first uses of one topic share one creation. */
+  /** Creates the topic. Concurrent requests for the same topic share one CreateTopic call. */
   async #create(ref: PartitionRef, budget: CallBudget, unknown: BellwetherError): Promise<void> {
     if (ref.partition >= PARTITIONS_PER_TOPIC_MAX) throw tooManyPartitions(ref, unknown);
     const running = this.#creating.get(ref.topic);
@@ -72,13 +74,13 @@ export class FirstUse {
     await this.#client.admin.createTopic(topic, { partitions: partition + 1, ...budget.call() });
   }
 
-  /** Somebody else made the topic, perhaps with fewer partitions than this message needs. */
+  /** Checks that a topic created by another request or client has the partition that this request needs. */
   async #requirePartition(ref: PartitionRef, budget: CallBudget, unknown: BellwetherError): Promise<void> {
     try {
       const { partitions } = await this.#client.admin.describeTopic(ref.topic, budget.call());
       if (partitions.length <= ref.partition) throw unknown;
     } catch (error) {
-      // The broker that was asked has not heard of the topic yet: the repetitions wait for that.
+      // Ignore an unknown topic here. The broker's metadata is stale, and `run` retries until it is updated.
       if (error === unknown || !isUnknownTopic(error)) throw error;
     }
   }
@@ -92,7 +94,7 @@ function tooManyPartitions({ topic, partition }: PartitionRef, cause: Bellwether
   const limit = String(PARTITIONS_PER_TOPIC_MAX);
   return new BellwetherError(
     'UNKNOWN_TOPIC_OR_PARTITION',
-    `body.partition: ${topic} has no partition ${partition}; a topic is created with at most ${limit}`,
+    `body.partition: topic ${topic} has no partition ${partition}, and automatically created topics have at most ${limit} partitions`,
     { metadata: { topic, partition: String(partition), partitions_max: limit }, cause },
   );
 }

@@ -1,22 +1,22 @@
 /**
- * Owns the way from bytes to lines: bounded length, strict UTF-8, nothing kept of a line that is too long but whom to
- * answer.
+ * Splits the input into lines, and enforces a size limit and valid UTF-8. For an oversized line, only the envelope
+ * fields needed for an error reply are retained.
  */
 import { EnvelopeScan } from './envelope-scan.js';
 
-/** Longest line that is served, in bytes, without its end of line. */
+/** Maximum size of an input line in bytes, excluding the line feed. */
 export const LINE_SIZE_MAX_BYTES = 1024 * 1024;
 
 const UTF16_MARKS = [
   [0xff, 0xfe],
   [0xfe, 0xff],
 ] as const;
-const UTF16 = 'the input is UTF-16; messages are UTF-8';
+const UTF16 = 'the input is UTF-16, but messages must be UTF-8';
 
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 
-/** A line with text in it, what an answer to a line that is too long needs, or the reason why there is none. */
+/** One input line: its text, the envelope of an oversized line, a blank line, or a decoding error. */
 export type Frame =
   | { readonly kind: 'line'; readonly text: string }
   | { readonly kind: 'too_long'; readonly envelope: string }
@@ -24,17 +24,17 @@ export type Frame =
   | { readonly kind: 'unusable'; readonly why: string };
 
 /**
- * Cuts chunks of bytes into lines. A line ends with LF or CRLF; the last one may end with the input.
- * Keeps at most LINE_SIZE_MAX_BYTES of an unfinished line.
+ * Splits chunks of bytes into lines that end with LF or CRLF. The last line does not need a terminator. Buffers at
+ * most `LINE_SIZE_MAX_BYTES` of an incomplete line.
  */
 export class LineSplitter {
   readonly #decoder = new TextDecoder('utf-8', { fatal: true });
   #parts: Uint8Array[] = [];
   #sizeBytes = 0;
-  /** Of a line that is too long. */
+  /** Scanner for the current line. Set only if the line exceeds the size limit. */
   #skipped: EnvelopeScan | undefined;
 
-  /** The lines that `chunk` completes. */
+  /** Consumes `chunk` and yields the lines that it completes. */
   *push(chunk: Uint8Array): Generator<Frame> {
     let start = 0;
     while (start < chunk.length) {
@@ -46,7 +46,7 @@ export class LineSplitter {
     }
   }
 
-  /** The last line, where it has no end of line. */
+  /** Yields the last line if the input ended without a line terminator. */
   *end(): Generator<Frame> {
     if (this.#sizeBytes > 0 || this.#skipped !== undefined) yield* this.#finish();
   }
@@ -97,7 +97,10 @@ export class LineSplitter {
   }
 }
 
-/** The lines of a stream, read only as fast as they are taken. Rejects when the stream fails. */
+/**
+ * Yields the lines of a stream, and reads more input only when the consumer requests it. Throws if the stream
+ * fails.
+ */
 export async function* readFrames(input: AsyncIterable<Uint8Array | string>): AsyncGenerator<Frame> {
   const splitter = new LineSplitter();
   for await (const chunk of input) {

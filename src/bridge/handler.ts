@@ -1,4 +1,4 @@
-/** Owns the shape of a handler: one message type, its checked body, one reply. */
+/** Defines request handlers. A handler validates the body of one message type and returns one reply. */
 import type { z } from 'zod';
 import type { BellwetherClient } from '../client/types/types.js';
 import type { CallBudget } from './call-budget.js';
@@ -7,20 +7,20 @@ import type { FirstUse } from './first-use.js';
 import { parseBody } from './messages.js';
 import type { Reply } from './replies.js';
 
-/** What a handler works with. */
+/** Dependencies and per-request state passed to a handler. */
 export interface HandlerContext {
   readonly client: BellwetherClient;
   readonly firstUse: FirstUse;
-  /** Time left to this message. */
+  /** Deadline shared by all SDK calls of this request. */
   readonly budget: CallBudget;
-  /** Exact JSON source text of a field of the body. Undefined when there is none. */
+  /** Returns the exact JSON source text of a body field, or undefined if the field is missing. */
   source(field: string): string | undefined;
 }
 
 /** Serves one request. Rejects with BridgeError or BellwetherError. */
 export type Handler = (request: Request, tools: Omit<HandlerContext, 'source'>) => Promise<Reply>;
 
-/** Makes a handler of a schema and of what to do with a body that fits it. */
+/** Creates a handler that validates the request body against `schema` and passes the result to `serve`. */
 export function handler<Schema extends z.ZodType>(
   schema: Schema,
   serve: (body: z.output<Schema>, context: HandlerContext) => Promise<Reply>,

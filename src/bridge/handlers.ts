@@ -1,9 +1,12 @@
-/** The message types that need a cluster, and the function that serves each. */
+/** Registry of the message types that require an initialized cluster. */
 import type { Handler } from './handler.js';
 import { commitOffsets, listCommittedOffsets, poll, send } from './kafka-workload.js';
 import { fetch, metadataRequest, partitionFailover, partitionLeader, produce } from './partition-messages.js';
 
-/** A Map, so that a type named like a member of Object.prototype is unknown too. */
+/**
+ * Handlers by message type. A Map is used so that a type such as "constructor" does not match a member of
+ * Object.prototype.
+ */
 export const HANDLERS: ReadonlyMap<string, Handler> = new Map([
   ['partition_leader', partitionLeader],
   ['partition_failover', partitionFailover],

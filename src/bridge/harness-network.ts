@@ -1,18 +1,21 @@
 /**
- * Has the links between brokers follow the network of the harness, which carries messages between nodes and may cut some off: the
- * nodes greet each other through it, and a link is down while no greeting comes.
+ * Applies the test harness's simulated network partitions to the inter-broker links. Nodes send heartbeats to each
+ * other through the harness, and the link to a peer is cut while its heartbeats do not arrive.
  */
 
-/** What a greeting is called. Nobody answers it. */
+/** Message type of the heartbeats that nodes send through the harness. Heartbeats get no reply. */
 export const GREETING = 'greeting';
 
-/** How often each node greets each other one, in milliseconds. */
+/** Interval between heartbeats to each peer. */
 const GREETING_MS = 100;
 
-/** Without a greeting for this long a node is cut off, in milliseconds: a slow network is none that is cut. */
+/**
+ * Heartbeat timeout after which the link to a peer is cut. It is long enough that latency is not mistaken for a
+ * network partition.
+ */
 const SILENT_MS_MAX = 1_000;
 
-/** The links of this node's broker to the others. */
+/** Controls the links from this node's broker to its peers. */
 export interface NodeLinks {
   readonly peers: readonly string[];
   sever(peer: string): void;
@@ -21,7 +24,10 @@ export interface NodeLinks {
 
 export class HarnessNetwork {
   readonly #links: NodeLinks;
-  /** When each other node was heard last. One that never was may be behind a harness that carries no such messages. */
+  /**
+   * Time of the last heartbeat from each peer. A peer that has never sent one is not disconnected, because the
+   * harness may not deliver messages between nodes.
+   */
   readonly #heardMs = new Map<string, number>();
   readonly #severed = new Set<string>();
   readonly #timer: NodeJS.Timeout;
@@ -34,7 +40,7 @@ export class HarnessNetwork {
     }, GREETING_MS);
   }
 
-  /** A greeting has come. */
+  /** Records a heartbeat from `peer` and restores the link if it was cut. */
   heard(peer: string): void {
     if (!this.#links.peers.includes(peer)) return;
     this.#heardMs.set(peer, performance.now());

@@ -1,14 +1,14 @@
 /**
- * Writes JSON in the documented form: separators ", " and ": ", members in the given order.
+ * Serializes replies as JSON with the separators ", " and ": ", and preserves member order.
  *
- * That is the form of Python's json.dumps, with ensure_ascii=False: other characters than ASCII stay
- * UTF-8, because people read these lines and both forms parse to the same value. What could not be
- * UTF-8, half of a surrogate pair, is escaped, and so are control characters: a line stays one line.
+ * The format matches Python's `json.dumps` with `ensure_ascii=False`. Non-ASCII characters are written as UTF-8,
+ * which is easier to read and parses to the same value. Lone surrogates are escaped because UTF-8 cannot encode
+ * them. Control characters are escaped so that each message stays on one line.
  */
 import { invariant } from '../base/invariant.js';
 import { isJsonSpace, literalEnd, stringEnd } from './json-source.js';
 
-/** Valid JSON text to be written as it is, but for the white space between its tokens. */
+/** Valid JSON text that is written verbatim, except that whitespace between tokens is normalized. */
 export class RawJson {
   readonly source: string;
 
@@ -17,7 +17,10 @@ export class RawJson {
   }
 }
 
-/** What can be written. A Map is an object whose names come from outside: it keeps their order. */
+/**
+ * A serializable value. Use a Map for an object with user-supplied keys, because a Map preserves the order of any
+ * keys.
+ */
 export type Json =
   | null
   | boolean
@@ -28,12 +31,12 @@ export type Json =
   | ReadonlyMap<string, Json>
   | JsonObject;
 
-/** An object whose names are ours; none of them is a number, so that it keeps their order. */
+/** An object with fixed keys. The keys must not be numeric, because JavaScript reorders numeric keys. */
 export interface JsonObject {
   readonly [name: string]: Json;
 }
 
-/** The text of `value`, without an end of line. Numbers must be finite. */
+/** Serializes `value` without a trailing newline. Numbers must be finite. */
 export function writeJson(value: Json): string {
   if (value === null || typeof value === 'boolean') return String(value);
   if (typeof value === 'string') return JSON.stringify(value);
@@ -45,21 +48,21 @@ export function writeJson(value: Json): string {
 }
 
 function writeNumber(value: number): string {
-  invariant(Number.isFinite(value), 'JSON has finite numbers only', { value: String(value) });
+  invariant(Number.isFinite(value), 'JSON numbers must be finite', { value: String(value) });
   return JSON.stringify(value);
 }
 
-/** `Array.isArray` does not narrow read-only arrays. */
+/** Type guard needed because `Array.isArray` does not narrow read-only arrays. */
 function isArray(value: Json): value is readonly Json[] {
   return Array.isArray(value);
 }
 
-/** `instanceof Map` forgets what is in the map. */
+/** Type guard needed because `instanceof Map` loses the key and value types. */
 function isMap(value: Json): value is ReadonlyMap<string, Json> {
   return value instanceof Map;
 }
 
-/** Keeps every token of valid JSON text as it is and puts the documented separators between them. */
+/** Normalizes the whitespace of valid JSON text without changing its tokens. */
 function respace(source: string): string {
   const tokens: string[] = [];
   let index = 0;

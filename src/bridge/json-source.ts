@@ -1,17 +1,19 @@
 /**
- * Finds the exact source text of a member in JSON text, so that numbers which JavaScript would round
- * come back as they went in. The text must be one that JSON.parse accepts; nothing here recurses.
+ * Extracts the exact source text of a JSON member, so that numbers that JavaScript would round are preserved. The
+ * input must be valid JSON. The scanner is not recursive, so deep nesting cannot overflow the stack.
  */
 import { invariant } from '../base/invariant.js';
 
 interface Span {
   /** Index of the first character of the value. */
   readonly start: number;
-  /** Index after its last character. */
+  /** Index after the last character of the value. */
   readonly end: number;
 }
 
-/** Source text of the member at `path`, e.g. ['body', 'value']. Undefined when there is none. */
+/**
+ * Returns the source text of the member at `path`, such as `['body', 'value']`, or undefined if it does not exist.
+ */
 export function memberSource(text: string, path: readonly string[]): string | undefined {
   let span: Span = { start: skipSpace(text, 0), end: text.length };
   for (const name of path) {
@@ -22,7 +24,7 @@ export function memberSource(text: string, path: readonly string[]): string | un
   return text.slice(span.start, span.end);
 }
 
-/** Index after the string literal that starts at `start`. */
+/** Returns the index after the string literal that starts at `start`. */
 export function stringEnd(text: string, start: number): number {
   for (let index = start + 1; index < text.length; index++) {
     if (text[index] === '"') return index + 1;
@@ -31,19 +33,19 @@ export function stringEnd(text: string, start: number): number {
   return unfinished();
 }
 
-/** Index after the number, true, false or null that starts at `start`. */
+/** Returns the index after the number, boolean or null literal that starts at `start`. */
 export function literalEnd(text: string, start: number): number {
   let index = start;
   while (index < text.length && !endsLiteral(text[index])) index++;
   return index;
 }
 
-/** Whether the character is one of JSON's four white-space characters. */
+/** Returns whether `character` is one of the four JSON whitespace characters. */
 export function isJsonSpace(character: string | undefined): boolean {
   return character === ' ' || character === '\t' || character === '\n' || character === '\r';
 }
 
-/** Of members with the same name the last counts, as in JSON.parse. */
+/** Finds the value of an object member. If the name is duplicated, returns the last value, like `JSON.parse`. */
 function lastMember(text: string, objectStart: number, name: string): Span | undefined {
   if (text[objectStart] !== '{') return undefined;
   let found: Span | undefined;
@@ -86,5 +88,5 @@ function endsLiteral(character: string | undefined): boolean {
 }
 
 function unfinished(): never {
-  invariant(false, 'only text that JSON.parse accepts is scanned');
+  invariant(false, 'the scanned text must be valid JSON');
 }

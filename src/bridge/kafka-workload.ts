@@ -1,6 +1,6 @@
 /**
- * Owns what the four messages of Maelstrom's kafka workload share: a key is a topic with one
- * partition, and one consumer group commits. Source: Maelstrom doc/workloads.md, "Workload: Kafka".
+ * Handlers for the four message types of Maelstrom's kafka workload. Each key maps to a topic with one partition,
+ * and all offsets are committed under one consumer group. See Maelstrom's doc/workloads.md, "Workload: Kafka".
  */
 import type { BellwetherClient, CommittedOffset, PartitionRef } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
@@ -14,19 +14,20 @@ import { topicOfKey } from './maelstrom-topic.js';
 import { commitOffsetsBody, listCommittedOffsetsBody, pollBody, sendBody } from './messages.js';
 import { fromRecordBytes, toRecordBytes } from './record-json.js';
 
-/** The consumer group that commits for all Maelstrom clients. */
+/** Consumer group ID under which the offsets of all Maelstrom clients are committed. */
 const CONSUMER_GROUP = 'maelstrom';
 
-/** The partition that holds the messages of a key which the schema accepted. */
+/** Returns the partition that stores the messages of a key. The key must have passed schema validation. */
 function partitionOfKey(key: string): PartitionRef {
   const topic = topicOfKey(key);
-  invariant(topic !== undefined, 'the schema accepts only keys that have a topic');
+  invariant(topic !== undefined, 'a validated key must map to a topic name');
   return { topic, partition: 0 };
 }
 
 /**
- * Serves send: appends a message to its key's log and answers with its offset only, as the workload's
- * schema is closed. Code 11 only when nothing was appended: errors that leave it open have code 13.
+ * Handles `send` by appending a message to the key's log. The reply contains only the offset, because the
+ * workload's schema allows no additional fields. Error code 11 means that nothing was appended, and code 13 means
+ * that the outcome is unknown.
  */
 export const send = handler(sendBody, async ({ key }, context) => {
   const ref = partitionOfKey(key);
@@ -37,26 +38,28 @@ export const send = handler(sendBody, async ({ key }, context) => {
   return { type: 'send_ok', fields: { offset: baseOffset } };
 });
 
-/** Most messages of one key in one answer. */
+/** Maximum number of messages per key in one poll reply. */
 const POLL_RECORDS_MAX = 500;
 
-/** Bytes after which no more messages of one key are read. */
+/** Maximum number of bytes to fetch per key in one poll. */
 const POLL_KEY_SIZE_MAX_BYTES = 256 * 1024;
 
-/** Bytes after which no more keys are read; they are left out, and a later poll has them. */
+/** Size of a poll reply after which the remaining keys are omitted. The client can read them in a later poll. */
 const POLL_SIZE_MAX_BYTES = 1024 * 1024;
 
-/** Keys read at the same time. */
+/** Maximum number of keys that one poll fetches concurrently. */
 const POLLED_KEYS_AT_ONCE_MAX = 4;
 
 interface Polled {
   readonly key: string;
-  /** Undefined for an unknown key. */
+  /** The `[offset, message]` pairs. Undefined if the key's topic does not exist. */
   readonly msgs: readonly Json[] | undefined;
   readonly sizeBytes: number;
 }
 
-/** Serves poll: for every key the messages from an offset on, without gaps. Unknown keys are left out. */
+/**
+ * Handles `poll` by returning consecutive messages from the requested offset of each key. Unknown keys are omitted.
+ */
 export const poll = handler(pollBody, async ({ offsets }, { client, budget }) => {
   const msgs = new Map<string, Json>();
   const wanted = [...offsets];
@@ -98,23 +101,26 @@ async function pollKey(
   }
 }
 
-/** An offset below the log start is an error still: [] would let the client wait there for ever. */
+/**
+ * Returns whether a fetch failed because the offset is past the log end. An offset below the log start offset
+ * remains an error, because an empty result would make the client poll that offset forever.
+ */
 function isBeyondEnd(error: unknown, offset: number): boolean {
   if (!(error instanceof BellwetherError) || error.reason !== 'OFFSET_OUT_OF_RANGE') return false;
   return offset >= Number(error.metadata['log_start_offset'] ?? 0);
 }
 
-/** Keys whose offsets are committed, or looked up, at the same time where that is done one by one. */
+/** Maximum number of concurrent calls when offsets are committed or fetched separately for each key. */
 const KEYS_AT_ONCE_MAX = 8;
 
 /**
- * Serves commit_offsets: stores how far each key was processed. Unknown keys are ignored.
+ * Handles `commit_offsets` by storing the last processed offset of each key. Unknown keys are ignored.
  *
- * A commit that fails has code 13 always: Maelstrom takes a definite error as "this client goes on
- * from where it was", and then reports skipped polls (jepsen.tests.kafka, "poll-skip").
+ * A failed commit always returns the indefinite error code 13. After a definite error, Maelstrom expects the client
+ * to resume from its previous position and would report a "poll-skip" anomaly (jepsen.tests.kafka).
  */
 export const commitOffsets = handler(commitOffsetsBody, async ({ offsets }, context) => {
-  // The workload names the last offset processed, the SDK the next one to read.
+  // The workload sends the last processed offset, but the SDK expects the next offset to read.
   const next = Array.from(offsets, ([key, offset]) => ({ ...partitionOfKey(key), offset: offset + 1 }));
   try {
     if (next.length > 0) await commit(next, context);
@@ -124,7 +130,10 @@ export const commitOffsets = handler(commitOffsetsBody, async ({ offsets }, cont
   return { type: 'commit_offsets_ok', fields: {} };
 });
 
-/** All at once; when a key is unknown one by one, which is safe as the last commit wins. */
+/**
+ * Commits all offsets in one call. If a key is unknown, retries each offset separately, which is safe because
+ * offset commits are idempotent.
+ */
 async function commit(
   offsets: readonly CommittedOffset[],
   { client, budget }: HandlerContext,
@@ -143,20 +152,24 @@ async function commit(
   }
 }
 
-/** Serves list_committed_offsets: the last offset processed of every key that has one. */
+/** Handles `list_committed_offsets` by returning the last processed offset of each key that has one. */
 export const listCommittedOffsets = handler(listCommittedOffsetsBody, async ({ keys }, context) => {
   const keyByTopic = new Map(keys.map((key) => [partitionOfKey(key).topic, key]));
   const refs = Array.from(keyByTopic.values(), partitionOfKey);
   const offsets = new Map<string, number>();
   for (const { topic, offset } of refs.length === 0 ? [] : await lookUp(refs, context)) {
     const key = keyByTopic.get(topic);
-    // The SDK has the next offset to read, the workload names the last one processed: none before 1.
+    // Convert the SDK's next offset to the last processed offset. A committed offset of 0 means that nothing was
+    // processed.
     if (key !== undefined && offset > 0) offsets.set(key, offset - 1);
   }
   return { type: 'list_committed_offsets_ok', fields: { offsets } };
 });
 
-/** All at once; when a key is unknown one by one, leaving it out. */
+/**
+ * Fetches all committed offsets in one call. If a key is unknown, fetches each offset separately and omits the
+ * unknown keys.
+ */
 async function lookUp(
   refs: readonly PartitionRef[],
   { client, budget }: HandlerContext,

@@ -1,14 +1,14 @@
 /**
- * Owns the bodies of error replies: Maelstrom's code for every reason, with reason and outcome beside it.
+ * Builds error replies, which contain a Maelstrom error code together with the Bellwether error reason and outcome.
  *
- * Codes 0 and 13 are indefinite for Maelstrom, all others say that nothing was applied; hence the
- * outcome decides between them. Source: Maelstrom doc/protocol.md, "Errors".
+ * Maelstrom treats codes 0 and 13 as indefinite, and the other codes as a guarantee that the request had no effect.
+ * Errors whose outcome is unknown must therefore map to code 13. See Maelstrom's doc/protocol.md, "Errors".
  */
 import { ERROR_TABLE } from '../errors/error-table.js';
 import { BellwetherError, type Reason } from '../errors/bellwether-error.js';
 import type { Reply } from './replies.js';
 
-/** Maelstrom's error codes that the bridge uses. */
+/** The Maelstrom error codes that the bridge returns. */
 export const MAELSTROM_CODE = {
   NOT_SUPPORTED: 10,
   TEMPORARILY_UNAVAILABLE: 11,
@@ -21,7 +21,7 @@ export const MAELSTROM_CODE = {
 
 export type MaelstromCode = (typeof MAELSTROM_CODE)[keyof typeof MAELSTROM_CODE];
 
-/** The code of every reason. */
+/** Maps each Bellwether error reason to a Maelstrom error code. */
 export const CODE_BY_REASON: Readonly<Record<Reason, MaelstromCode>> = {
   INVALID_REQUEST: MAELSTROM_CODE.MALFORMED_REQUEST,
   RECORD_BATCH_TOO_LARGE: MAELSTROM_CODE.MALFORMED_REQUEST,
@@ -83,7 +83,7 @@ export const CODE_BY_REASON: Readonly<Record<Reason, MaelstromCode>> = {
   INTERNAL: MAELSTROM_CODE.CRASH,
 };
 
-/** An error whose code the bridge chooses itself, whatever its reason. */
+/** An error with an explicit Maelstrom code, which overrides the code for its reason. */
 export class BridgeError extends Error {
   readonly code: MaelstromCode;
   readonly reason: Reason;
@@ -96,17 +96,17 @@ export class BridgeError extends Error {
   }
 }
 
-/** True when the SDK says that there is no such topic or partition. */
+/** Returns whether `error` is an UNKNOWN_TOPIC_OR_PARTITION error from the SDK. */
 export function isUnknownTopic(error: unknown): error is BellwetherError {
   return error instanceof BellwetherError && error.reason === 'UNKNOWN_TOPIC_OR_PARTITION';
 }
 
-/** The same failure under code 13, which promises nothing about what was applied. */
+/** Wraps `error` with the indefinite error code 13, which means that the request may have been applied. */
 export function asIndefinite(error: unknown, doing: string): BridgeError {
   return new BridgeError(MAELSTROM_CODE.CRASH, `${doing}: ${messageOf(error)}`, reasonOf(error), error);
 }
 
-/** The reply that tells of `error`. Whatever the bridge does not know is a defect: code 13. */
+/** Converts `error` to an error reply. An unrecognized error is reported as an internal error with code 13. */
 export function errorReply(error: unknown): Reply {
   const reason = reasonOf(error);
   return {
@@ -120,7 +120,7 @@ export function errorReply(error: unknown): Reply {
   };
 }
 
-/** What an error says, whatever was thrown. */
+/** Returns the message of any thrown value. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

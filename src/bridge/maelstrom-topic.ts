@@ -1,4 +1,4 @@
-/** Owns how a key of Maelstrom's kafka workload becomes a topic of its own, with one partition. */
+/** Maps each key of Maelstrom's kafka workload to the name of a single-partition topic. */
 
 import { TOPIC_NAME_CHARACTERS_MAX } from '../base/limits.js';
 
@@ -9,9 +9,9 @@ const LONE_SURROGATE = /\p{Surrogate}/u;
 const encoder = new TextEncoder();
 
 /**
- * The topic of `key`: every byte of its UTF-8 but letters, digits and "-" is written as _xx, so that
- * different keys have different topics. Undefined when the name would be longer than a topic's may
- * be, or when the key is not Unicode text.
+ * Returns the topic name for `key`. Each UTF-8 byte other than a letter, digit or "-" is escaped as `_xx` in
+ * hexadecimal, so different keys map to different topics. Returns undefined if the name would be too long or the
+ * key is not valid Unicode.
  */
 export function topicOfKey(key: string): string | undefined {
   if (LONE_SURROGATE.test(key)) return undefined;

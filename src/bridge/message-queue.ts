@@ -1,10 +1,10 @@
 /**
- * Owns the order of messages: those of one source one after the other, those of different sources at
- * once, up to a bound. Knows nothing of what the messages say.
+ * Schedules requests. Requests from the same source run sequentially, and requests from different sources run
+ * concurrently, up to a limit. The queue does not inspect message contents.
  */
 import { invariant } from '../base/invariant.js';
 
-/** Messages in flight. Tasks must not reject. */
+/** Queue of in-flight requests. Tasks must not reject. */
 export class MessageQueue {
   readonly #inFlightMax: number;
   readonly #tails = new Map<string, Promise<void>>();
@@ -13,28 +13,31 @@ export class MessageQueue {
   #waiters: (() => void)[] = [];
 
   constructor(inFlightMax: number) {
-    invariant(inFlightMax >= 1, 'something must be allowed in flight', { inFlightMax });
+    invariant(inFlightMax >= 1, 'the in-flight limit must be at least 1', { inFlightMax });
     this.#inFlightMax = inFlightMax;
   }
 
-  /** Names of the messages in flight, oldest first. */
+  /** Labels of the in-flight requests, oldest first. */
   get labels(): string[] {
     return Array.from(this.#inFlight, ({ label }) => label);
   }
 
-  /** Resolves once one more message may be added. */
+  /** Resolves when the number of in-flight requests is below the limit. */
   async hasRoom(): Promise<void> {
     while (this.#inFlight.size >= this.#inFlightMax) await this.#oneFinished();
   }
 
-  /** Resolves once nothing is in flight. */
+  /** Resolves when no requests are in flight. */
   async isIdle(): Promise<void> {
     while (this.#inFlight.size > 0) await this.#oneFinished();
   }
 
-  /** Runs `task` after the messages of the same source, and after the last barrier. */
+  /** Runs `task` after all earlier requests from the same source and the most recent barrier have completed. */
   add(src: string, label: string, task: () => Promise<void>): Promise<void> {
-    invariant(this.#inFlight.size < this.#inFlightMax, 'hasRoom was awaited before');
+    invariant(
+      this.#inFlight.size < this.#inFlightMax,
+      'the queue must have capacity before a request is added',
+    );
     const message = { label };
     this.#inFlight.add(message);
     const start = Promise.all([this.#tails.get(src), this.#barrier]);
@@ -47,7 +50,7 @@ export class MessageQueue {
     return done;
   }
 
-  /** As `add`; messages of every source that come later wait for it. */
+  /** Adds a task that must complete before any later request starts, regardless of its source. */
   addBarrier(src: string, label: string, task: () => Promise<void>): Promise<void> {
     this.#barrier = this.add(src, label, task);
     return this.#barrier;

@@ -1,15 +1,17 @@
-/** Owns what every request's body must look like. What is wrong is said with the name of the field. */
+/** Schemas for request bodies. Validation errors include the name of the invalid field. */
 import { z } from 'zod';
 import { isObject } from './envelope.js';
 import { BridgeError, MAELSTROM_CODE } from './maelstrom-errors.js';
 import { topicOfKey } from './maelstrom-topic.js';
 import { BROKERS_MAX, FETCH_RECORDS_MAX, INT32_MAX, TOPIC_NAME_CHARACTERS_MAX } from '../base/limits.js';
 
-/** Most keys in one message, and most topics: what one SDK call takes. */
+/** Maximum number of keys or topics in one request, which is the limit of a single SDK call. */
 export const KEYS_MAX = 1000;
 
-/** A JSON value whose source text is stored as it is; JSON has no undefined, so that means absent. */
-const anyJson = z.unknown().refine((value) => value !== undefined, { error: 'is missing; may be any JSON' });
+/** Schema for a required field that accepts any JSON value. Undefined means that the field is missing. */
+const anyJson = z
+  .unknown()
+  .refine((value) => value !== undefined, { error: 'is missing; must be a JSON value' });
 const nodeId = matching(/^[A-Za-z0-9._-]{1,64}$/, '1 to 64 characters of [A-Za-z0-9._-]');
 const topic = matching(
   new RegExp(`^[A-Za-z0-9._-]{1,${TOPIC_NAME_CHARACTERS_MAX}}$`),
@@ -18,17 +20,17 @@ const topic = matching(
 const partition = integer(0, INT32_MAX);
 const offset = integer(0, Number.MAX_SAFE_INTEGER);
 
-/** A key of the kafka workload that has a topic. */
+/** Schema for a kafka workload key, which must map to a valid topic name. */
 const key = z.string(must('a string')).refine((text) => topicOfKey(text) !== undefined, {
-  error: `is too long a key, or not Unicode; its topic may have ${TOPIC_NAME_CHARACTERS_MAX} characters`,
+  error: `must be valid Unicode and map to a topic name of at most ${TOPIC_NAME_CHARACTERS_MAX} characters`,
 });
 
 export const initBody = z
   .object({
     node_id: nodeId,
-    node_ids: listOf(nodeId, BROKERS_MAX, `a list of 1 to ${BROKERS_MAX} names`)
-      .min(1, must(`a list of 1 to ${BROKERS_MAX} names`))
-      .refine((ids) => new Set(ids).size === ids.length, { error: 'names a node twice' }),
+    node_ids: listOf(nodeId, BROKERS_MAX, `a list of 1 to ${BROKERS_MAX} node IDs`)
+      .min(1, must(`a list of 1 to ${BROKERS_MAX} node IDs`))
+      .refine((ids) => new Set(ids).size === ids.length, { error: 'must not contain duplicates' }),
   })
   .refine((body) => body.node_ids.includes(body.node_id), {
     path: ['node_id'],
@@ -59,10 +61,13 @@ export const fetchBody = z.object({
 
 export const sendBody = z.object({ key, msg: anyJson });
 
-/** Offsets to read from, inclusive. */
+/** Body of `poll`: the first offset to read for each key. */
 export const pollBody = z.object({ offsets: offsetsByKey(offset) });
 
-/** Last offsets processed, inclusive; one less than the largest, as the next one is what is stored. */
+/**
+ * Body of `commit_offsets`: the last processed offset for each key. The maximum is one below the largest safe
+ * integer, because the bridge stores the offset plus 1.
+ */
 export const commitOffsetsBody = z.object({
   offsets: offsetsByKey(integer(0, Number.MAX_SAFE_INTEGER - 1)),
 });
@@ -71,7 +76,11 @@ export const listCommittedOffsetsBody = z.object({
   keys: listOf(key, KEYS_MAX, `a list of at most ${KEYS_MAX} keys`),
 });
 
-/** Checks a body. Throws a BridgeError with code 12 that names the first field that is wrong. */
+/**
+ * Validates and parses a request body.
+ *
+ * @throws BridgeError with code 12 and the name of the first invalid field.
+ */
 export function parseBody<Schema extends z.ZodType>(
   schema: Schema,
   body: Readonly<Record<string, unknown>>,
@@ -79,11 +88,11 @@ export function parseBody<Schema extends z.ZodType>(
   const result = schema.safeParse(body);
   if (result.success) return result.data;
   const issue = result.error.issues[0];
-  const text = issue === undefined ? 'body: is wrong' : `${fieldName(issue.path)}: ${issue.message}`;
+  const text = issue === undefined ? 'body: is invalid' : `${fieldName(issue.path)}: ${issue.message}`;
   throw new BridgeError(MAELSTROM_CODE.MALFORMED_REQUEST, text);
 }
 
-/** "body.offsets.k1", "body.node_ids[0]", 'body.offsets["a b"]'. */
+/** Formats a field path, such as `body.offsets.k1`, `body.node_ids[0]` or `body.offsets["a b"]`. */
 function fieldName(path: readonly PropertyKey[]): string {
   const steps = path.map((step) => {
     if (typeof step === 'string' && /^[A-Za-z_]\w{0,63}$/.test(step)) return `.${step}`;
@@ -92,7 +101,7 @@ function fieldName(path: readonly PropertyKey[]): string {
   return `body${steps.join('')}`;
 }
 
-/** An error text that tells a missing field from a wrong one. */
+/** Returns a Zod error option whose message distinguishes a missing field from an invalid value. */
 function must(be: string): { error: (issue: { readonly input?: unknown }) => string } {
   return { error: ({ input }) => (input === undefined ? `is missing; must be ${be}` : `must be ${be}`) };
 }
@@ -110,9 +119,12 @@ function listOf<Item extends z.ZodType>(item: Item, lengthMax: number, be: strin
   return z.array(item, must(be)).max(lengthMax, must(be));
 }
 
-/** An object whose names are keys. A Map comes out: such names may be anything, __proto__ too. */
+/**
+ * Returns a schema for an object that maps keys to offsets. The result is a Map, because a key can be any string,
+ * including `__proto__`.
+ */
 function offsetsByKey(offsetOfKey: z.ZodType<number>) {
-  const be = `an object of at most ${KEYS_MAX} offsets by key`;
+  const be = `an object that maps at most ${KEYS_MAX} keys to offsets`;
   return z
     .custom<Readonly<Record<string, unknown>>>(
       (value) => isObject(value) && Object.keys(value).length <= KEYS_MAX,

@@ -1,4 +1,4 @@
-/** The messages about partitions: who leads, moving that, writing and reading. */
+/** Handlers for the leader lookup, failover, metadata, produce and fetch requests. */
 import type { ConsumedRecord, FetchOptions, PartitionInfo } from '../client/types/types.js';
 import { handler } from './handler.js';
 import type { JsonObject } from './json-form.js';
@@ -11,7 +11,7 @@ import {
 } from './messages.js';
 import { fromRecordBytes, toRecordBytes } from './record-json.js';
 
-/** Serves partition_leader: who leads a partition, who follows, in which term. */
+/** Handles `partition_leader` by returning the partition's leader, followers and term. */
 export const partitionLeader = handler(partitionLeaderBody, async (ref, { client, firstUse, budget }) => {
   const found = await firstUse.run(ref, budget, (options) => client.partitionLeader(ref, options));
   return {
@@ -20,7 +20,7 @@ export const partitionLeader = handler(partitionLeaderBody, async (ref, { client
   };
 });
 
-/** Serves partition_failover: afterwards another broker than failed_leader leads the partition. */
+/** Handles `partition_failover` by moving the partition's leadership away from `failed_leader`. */
 export const partitionFailover = handler(
   partitionFailoverBody,
   async ({ topic, partition, failed_leader: failedLeader }, { client, firstUse, budget }) => {
@@ -35,7 +35,10 @@ export const partitionFailover = handler(
   },
 );
 
-/** Serves metadata_request: the brokers, and who leads what. Absent, null or no topics mean all topics. */
+/**
+ * Handles `metadata_request` by returning brokers and partition leaders. If `topics` is missing, null or empty, all
+ * topics are returned.
+ */
 export const metadataRequest = handler(metadataRequestBody, async ({ topics }, { client, budget }) => {
   const metadata = await client.metadata(topics ?? [], budget.call());
   return {
@@ -60,7 +63,10 @@ function describePartition(info: PartitionInfo): JsonObject {
   };
 }
 
-/** Serves produce: appends one record. Key and value are any JSON; the offset is -1 with acks 0. */
+/**
+ * Handles `produce` by appending one record. The key and value can be any JSON. With acks 0, the returned offset is
+ * -1.
+ */
 export const produce = handler(produceBody, async ({ topic, partition, acks }, context) => {
   const ref = { topic, partition };
   const record = {
@@ -76,7 +82,9 @@ export const produce = handler(produceBody, async ({ topic, partition, acks }, c
   };
 });
 
-/** Serves fetch: committed records from an offset on. Creates no topic; waits for nothing. */
+/**
+ * Handles `fetch` by returning committed records from an offset. It does not create topics or wait for new records.
+ */
 export const fetch = handler(fetchBody, async (body, { client, budget }) => {
   const { topic, partition, offset, max_records: maxRecords } = body;
   const options: FetchOptions = maxRecords === undefined ? budget.call() : { ...budget.call(), maxRecords };

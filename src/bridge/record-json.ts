@@ -1,6 +1,6 @@
 /**
- * Owns how JSON values become keys and values of records and come back: the UTF-8 bytes of the value's
- * own source text, and Kafka's null for null.
+ * Converts between JSON values and record keys and values. A value is stored as the UTF-8 bytes of its JSON source
+ * text, and JSON null is stored as a null key or value.
  */
 import { RawJson, type Json } from './json-form.js';
 
@@ -8,12 +8,18 @@ const encoder = new TextEncoder();
 const strictDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const lenientDecoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** Bytes of a field given by its JSON source text. An absent field and null are a record's null. */
+/**
+ * Encodes a field's JSON source text as record bytes. Returns undefined (a null key or value) if the field is
+ * missing or null.
+ */
 export function toRecordBytes(source: string | undefined): Uint8Array | undefined {
   return source === undefined || source === 'null' ? undefined : encoder.encode(source);
 }
 
-/** The JSON that the bytes hold; when they hold none (another client wrote them), their UTF-8 text. */
+/**
+ * Decodes record bytes as JSON. Bytes that are not valid JSON, such as those written by another client, are
+ * returned as a UTF-8 string.
+ */
 export function fromRecordBytes(bytes: Uint8Array | undefined): Json {
   if (bytes === undefined) return null;
   try {

@@ -1,29 +1,29 @@
-/** Owns the output: one reply a line, numbered in the order written, never faster than it is read. */
+/** Writes replies to the output, one per line, with sequential message IDs and backpressure. */
 import type { Writable } from 'node:stream';
 import { writeJson, type JsonObject } from './json-form.js';
 
-/** What a handler answers: the type and the fields that only this type has, in their order. */
+/** A handler's result: the reply type and its type-specific fields, in output order. */
 export interface Reply {
   readonly type: string;
   readonly fields: JsonObject;
 }
 
-/** Where a reply comes from and goes to. */
+/** Envelope fields of a reply. */
 export interface Address {
   readonly src: string;
   readonly dest: string;
-  /** msg_id of the request. */
+  /** The `msg_id` of the request. */
   readonly inReplyTo: number;
 }
 
-/** Writes replies until it is closed or the output breaks. */
+/** Writes replies until the writer is closed or the output stream fails. */
 export class ReplyWriter {
   readonly #output: Writable;
   #nextMsgId = 0;
   #isClosed = false;
   #drained: Promise<void> | undefined;
 
-  /** `onBroken` is called at most once, when nobody reads the output any more. */
+  /** @param onBroken - Called at most once, when the output stream fails or closes. */
   constructor(output: Writable, onBroken: (cause: string) => void) {
     this.#output = output;
     const broken = (cause: string) => {
@@ -31,21 +31,21 @@ export class ReplyWriter {
       this.#isClosed = true;
       onBroken(cause);
     };
-    // Stays for good: a late EPIPE must not end the process while the cluster is being closed.
+    // Never remove this listener. An unhandled EPIPE would crash the process while the cluster is closing.
     output.on('error', (error) => {
       broken(error.message);
     });
     output.once('close', () => {
-      broken('closed');
+      broken('the output was closed');
     });
   }
 
-  /** Writes one line; resolves when the output takes more. Does nothing once closed. */
+  /** Writes one reply and resolves when the output can accept more data. Has no effect after `close`. */
   async write({ src, dest, inReplyTo }: Address, reply: Reply): Promise<void> {
     await this.#write(src, dest, { type: reply.type, in_reply_to: inReplyTo, ...reply.fields });
   }
 
-  /** Writes a message that answers nothing. */
+  /** Writes a message that is not a reply, such as a heartbeat. */
   async send(src: string, dest: string, type: string): Promise<void> {
     await this.#write(src, dest, { type });
   }
@@ -58,7 +58,7 @@ export class ReplyWriter {
     if (!this.#output.write(`${line}\n`)) await this.#untilDrained();
   }
 
-  /** Resolves when the output has taken everything written, or is broken. */
+  /** Resolves when all buffered output has been written or the stream has closed. */
   async flush(): Promise<void> {
     if (this.#output.writableLength === 0 || this.#output.destroyed) return;
     await new Promise<void>((resolve) => {
@@ -70,12 +70,14 @@ export class ReplyWriter {
     });
   }
 
-  /** Writes nothing from now on. */
+  /** Discards all later writes. */
   close(): void {
     this.#isClosed = true;
   }
 
-  /** One wait for all callers, so that the listeners do not grow with the messages in flight. */
+  /**
+   * Waits for the output to drain. All callers share one promise, so the number of event listeners stays constant.
+   */
   #untilDrained(): Promise<void> {
     this.#drained ??= new Promise<void>((resolve) => {
       const output = this.#output;

@@ -1,4 +1,4 @@
-/** Owns what `init` sets up, once: the node's name and the cluster behind it. */
+/** Holds the state created by the `init` message: the node ID and the cluster connection. */
 import type { BellwetherClient } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import type { Request } from './envelope.js';
@@ -9,18 +9,18 @@ import { BridgeError, MAELSTROM_CODE, messageOf } from './maelstrom-errors.js';
 import { initBody, parseBody } from './messages.js';
 import type { Reply } from './replies.js';
 
-/** A cluster to serve, and what to do when the bridge is done with it. */
+/** The cluster to which the bridge sends requests. */
 export interface BridgeCluster {
   readonly client: BellwetherClient;
-  /** Where the brokers' links are to follow the network of the harness. */
+  /** The inter-broker links of this node. Set only if they should follow the harness's network partitions. */
   readonly links?: NodeLinks | undefined;
-  /** Ends the client, and the cluster if it was made for the bridge. */
+  /** Closes the client, and stops the cluster if the bridge started it. */
   close(): Promise<void>;
 }
 
 /**
- * Connects to a cluster, or makes one of brokers with these names, the first one to lead first. `nodeId` is the one for which
- * this bridge stands.
+ * Connects to an existing cluster, or starts one with the broker IDs in `nodeIds`, of which the first is the
+ * initial leader. `nodeId` is the node that this bridge represents.
  */
 export type OpenCluster = (nodeIds: readonly string[], nodeId: string) => Promise<BridgeCluster>;
 
@@ -31,7 +31,7 @@ interface OpenSession {
   readonly network: HarnessNetwork | undefined;
 }
 
-/** The state between init and the end of input. */
+/** State of the bridge from `init` until the end of input. */
 export class Session {
   readonly #openCluster: OpenCluster;
   #open: OpenSession | undefined;
@@ -44,39 +44,44 @@ export class Session {
     this.#greet = greet;
   }
 
-  /** The node's own name. Undefined before init. */
+  /** This node's ID. Undefined before `init`. */
   get nodeId(): string | undefined {
     return this.#open?.nodeId;
   }
 
-  /** Serves init. Calls must not overlap. Rejects with code 22 when there is a cluster already. */
+  /**
+   * Handles `init`. Must not be called concurrently. Rejects with code 22 if the session is already initialized.
+   */
   async init(request: Request): Promise<Reply> {
     const body = parseBody(initBody, request.body);
     this.#requireInput();
     if (this.#open !== undefined) {
-      throw refusal(`body.type: init was already served, this node is ${this.#open.nodeId}`);
+      throw refusal(`body.type: already initialized as node ${this.#open.nodeId}`);
     }
     this.#opening = this.#openAs(body.node_id, body.node_ids);
     await this.#opening;
     return { type: 'init_ok', fields: {} };
   }
 
-  /** What handlers need. Throws code 22 before init and after close. */
+  /**
+   * Returns the dependencies of request handlers. Throws a `BridgeError` with code 22 before `init` or after
+   * `close`.
+   */
   tools(): { readonly client: BellwetherClient; readonly firstUse: FirstUse } {
     this.#requireInput();
-    if (this.#open === undefined) throw refusal('body.type: init comes first');
+    if (this.#open === undefined) throw refusal('body.type: the node is not initialized; send init first');
     return { client: this.#open.cluster.client, firstUse: this.#open.firstUse };
   }
 
-  /** Another node has greeted this one. */
+  /** Records a heartbeat that another node sent through the harness. */
   greeted(by: string): void {
     this.#open?.network?.heard(by);
   }
 
-  /** Closes the cluster; one that is still being opened is closed when it is open. */
+  /** Closes the cluster. If the cluster is still starting, waits for it to start first. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    // Its error was the answer to init.
+    // Ignore a startup error, because it was already returned in the reply to `init`.
     await this.#opening?.catch(() => undefined);
     this.#open?.network?.close();
     await this.#open?.cluster.close();
@@ -95,9 +100,12 @@ export class Session {
     this.#requireInput();
   }
 
-  /** A message that waited for its turn beyond the end must not start: nobody gets its answer. */
+  /**
+   * Throws if the session is closed, so that a queued request does not start when its reply can no longer be
+   * written.
+   */
   #requireInput(): void {
-    if (this.#isClosed) throw refusal('too late: the input has ended');
+    if (this.#isClosed) throw refusal('the bridge is shutting down because the input has ended');
   }
 }
 

@@ -1,7 +1,7 @@
-/** A list of numbers that grows without being copied and takes 8 bytes for each. */
+/** An append-only list of numbers that uses 8 bytes per element and grows without copying. */
 import { invariant } from '../base/invariant.js';
 
-/** Numbers in one block. */
+/** Number of elements per block. */
 const BLOCK_LENGTH = 4_096;
 
 export class Column {
@@ -16,13 +16,16 @@ export class Column {
     const at = this.#length % BLOCK_LENGTH;
     if (at === 0) this.#blocks.push(new Float64Array(BLOCK_LENGTH));
     const block = this.#blocks[this.#blocks.length - 1];
-    invariant(block !== undefined, 'a block was made for the first number in it');
+    invariant(block !== undefined, 'a block must be allocated before it is written');
     block[at] = value;
     this.#length += 1;
   }
 
   at(index: number): number {
-    invariant(index >= 0 && index < this.#length, 'there is a number', { index, length: this.#length });
+    invariant(index >= 0 && index < this.#length, 'index must be within the column', {
+      index,
+      length: this.#length,
+    });
     return this.#blocks[Math.floor(index / BLOCK_LENGTH)]?.[index % BLOCK_LENGTH] ?? Number.NaN;
   }
 
@@ -30,7 +33,7 @@ export class Column {
   setLast(value: number): void {
     const index = this.#length - 1;
     const block = this.#blocks[Math.floor(index / BLOCK_LENGTH)];
-    invariant(block !== undefined, 'there is a last number');
+    invariant(block !== undefined, 'the column must not be empty');
     block[index % BLOCK_LENGTH] = value;
   }
 }

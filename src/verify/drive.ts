@@ -1,58 +1,63 @@
-/** The few things that verify does to a cluster, each in the ways in which the SDK can do it. */
+/** Reader and writer adapters through which the verify workload calls the SDK. */
 import type { BellwetherClient, PartitionRef } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 
 export interface ReadOptions {
-  /** Bound of the call in milliseconds. */
+  /** Timeout of the fetch call. */
   readonly timeoutMs: number;
-  /** Longest wait for a first record, in milliseconds. */
+  /** Maximum time to wait if no records are available. */
   readonly maxWaitMs: number;
   readonly maxRecords: number;
-  /** Take what a follower knows to be committed. */
+  /** Whether a follower may serve the fetch. */
   readonly allowFollower: boolean;
 }
 
-/** What one read returned. */
+/** Result of one fetch. */
 export interface Read {
   readonly records: readonly { readonly offset: number; readonly value: Uint8Array | undefined }[];
   /** Offset to read next. */
   readonly next: number;
 }
 
-/** One client that reads. Every method rejects with BellwetherError. */
+/** A client that fetches records. All methods reject with `BellwetherError`. */
 export interface Reader {
   read(ref: PartitionRef, from: number, options: ReadOptions): Promise<Read>;
-  /** The high watermark: above every record acknowledged before the call, whoever led then. */
+  /**
+   * Returns the high watermark. The read is linearizable, so it covers every record acknowledged before the call.
+   */
   end(ref: PartitionRef, timeoutMs: number): Promise<number>;
 }
 
-/** What became of some of the values that were given, one behind the other. */
+/** Outcome of a consecutive range of the values passed to `Writer.append`. */
 export interface Appended {
   readonly count: number;
-  /** Of the first; the others follow. Undefined when they were not acknowledged. */
+  /** Offset of the first value in the range. Undefined if the values were not acknowledged. */
   readonly baseOffset: number | undefined;
-  /** Why they were not acknowledged. */
+  /** Error that prevented the acknowledgement. Undefined on success. */
   readonly error: BellwetherError | undefined;
 }
 
-/** One client that writes. */
+/** A client that produces records. */
 export interface Writer {
   /**
-   * Appends values in their order, each at most once. Resolves once every one has its outcome, with what became of
-   * them in that order; rejects only at a defect of the client.
+   * Appends values in order, each at most once. Resolves with the outcomes of all values, in the same order.
+   * Rejects only on an internal client error.
    */
   append(ref: PartitionRef, values: readonly Uint8Array[]): Promise<readonly Appended[]>;
   /**
-   * Calls that one process may have under way: with more than one the values of all are in the log in the order of
-   * the calls.
+   * Maximum number of concurrent `append` calls per process. A writer that allows more than one must append the
+   * values in call order.
    */
   readonly callsAtOnce: number;
 }
 
-/** How many calls a writer has under way that keeps their order, so that a failover finds several batches in flight. */
+/**
+ * Number of concurrent calls for the idempotent producer, chosen so that several batches are in flight during a
+ * failover.
+ */
 const ORDERED_CALLS = 4;
 
-/** Single calls of the SDK. The client stays the caller's. */
+/** Creates a reader that uses unary SDK calls. The caller remains responsible for closing the client. */
 export function reader(client: BellwetherClient): Reader {
   return {
     async read(ref, from, options) {
@@ -65,7 +70,9 @@ export function reader(client: BellwetherClient): Reader {
   };
 }
 
-/** Single calls: all of the values or none, never sent again. */
+/**
+ * Creates a writer that uses unary Produce calls. Each call is atomic and is not retried after an unknown outcome.
+ */
 export function callWriter(client: BellwetherClient, timeoutMs: number): Writer {
   return {
     callsAtOnce: 1,
@@ -82,7 +89,10 @@ export function callWriter(client: BellwetherClient, timeoutMs: number): Writer 
   };
 }
 
-/** A producer of the SDK: streams, many batches in flight, sent again over failovers and in the log once. */
+/**
+ * Creates a writer that uses the SDK's idempotent producer, which pipelines batches and retries across failovers
+ * without creating duplicates.
+ */
 export function producerWriter(client: BellwetherClient, timeoutMs: number): Writer {
   const producer = client.producer({ deliveryTimeoutMs: timeoutMs });
   return {

@@ -1,14 +1,14 @@
-/** Counts how often leadership of a topic went from one broker to another, while it goes on. */
+/** Counts the failovers of a topic's partitions during a verify run. */
 import type { BellwetherClient } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 
 export interface FailoverCount {
   readonly count: number;
-  /** Ends the count. */
+  /** Stops counting. */
   stop(): Promise<void>;
 }
 
-/** Begins with what comes next; what a broken watch did not tell is not counted. */
+/** Starts counting new failovers. If the leadership watch fails, later failovers are not counted. */
 export function countFailovers(client: BellwetherClient, topic: string): FailoverCount {
   const stop = new AbortController();
   let count = 0;
@@ -19,7 +19,7 @@ export function countFailovers(client: BellwetherClient, topic: string): Failove
       signal: stop.signal,
       timeoutMs: WATCH_TIMEOUT_MS,
     })) {
-      // A change comes again when its first write is known.
+      // Skip duplicates. The watch resends a change after the new leader's first write.
       if (sequence <= lastSequence) continue;
       lastSequence = sequence;
       if (previousLeader !== undefined && previousLeader !== leader) count += 1;
@@ -38,5 +38,5 @@ export function countFailovers(client: BellwetherClient, topic: string): Failove
   };
 }
 
-/** How long the watch may find no broker, in milliseconds. */
+/** Maximum time for which the leadership watch retries while no broker is reachable. */
 const WATCH_TIMEOUT_MS = 60_000;

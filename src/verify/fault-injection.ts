@@ -1,44 +1,44 @@
-/** Breaks a cluster a little every few seconds, one broker at a time, and mends it again. */
+/** Periodically injects a fault into one broker at a time, and then heals the fault. */
 import { setTimeout as pause } from 'node:timers/promises';
 
 /**
- * What is done to a broker.
- * - `kill`: its process ends at once (SIGKILL), and is started again.
- * - `pause`: its process stands still (SIGSTOP), and goes on.
- * - `cut`: nothing passes between it and the other brokers, though connections stay open; then all passes.
+ * Types of fault that can be injected into a broker.
+ * - `kill`: kills the process with SIGKILL and later restarts it.
+ * - `pause`: suspends the process with SIGSTOP and later resumes it.
+ * - `cut`: blocks all traffic between the broker and its peers without closing connections, and later unblocks it.
  */
 export const FAULTS = ['kill', 'pause', 'cut'] as const;
 export type Fault = (typeof FAULTS)[number];
 
-/** A cluster that can be broken. */
+/** A cluster that supports fault injection. */
 export interface Breakable {
   readonly brokers: readonly string[];
   begin(fault: Fault, broker: string): Promise<void>;
   end(fault: Fault, broker: string): Promise<void>;
-  /** True as soon as every broker hears every other; false when time is up before. */
+  /** Waits until all brokers can reach each other. Resolves with false if `withinMs` elapses first. */
   whole(withinMs: number): Promise<boolean>;
 }
 
-/** How long a fault lasts: a part of the time between two of them, drawn anew each time. */
+/** Range of a fault's random duration, as a fraction of the interval between faults. */
 const PART_MIN = 0.1;
 const PART_MAX = 0.7;
 
-/** How long the next fault waits for the cluster to be whole again, in milliseconds; then it comes all the same. */
+/** Maximum time to wait for the cluster to recover. After this time, the next fault is injected anyway. */
 const WHOLE_MAX_MS = 10_000;
 
 export interface InjectionOptions {
   readonly cluster: Breakable;
   readonly faults: readonly Fault[];
-  /** Milliseconds from the beginning of one fault to that of the next, if the cluster is whole by then. */
+  /** Interval between the starts of consecutive faults. A slow recovery delays the next fault. */
   readonly everyMs: number;
-  /** Called as each fault begins, and with undefined as it ends. */
+  /** Called with each fault when it starts, and with undefined when it is healed. */
   readonly onFault: (now: { readonly fault: Fault; readonly broker: string } | undefined) => void;
   readonly signal: AbortSignal;
 }
 
 /**
- * Inflicts the faults in turns, each on a random broker, until `signal` aborts; a fault that has begun is
- * ended first.
+ * Injects the fault types in round-robin order, each into a random broker, until `signal` aborts. Heals any active
+ * fault before returning.
  */
 export async function injectFaults({
   cluster,

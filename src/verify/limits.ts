@@ -1,10 +1,11 @@
 /**
- * How much verify remembers. A run holds about 60 bytes for each batch that was sent and 80 for each read, not for
- * each record; the judge unfolds one partition at a time, into about 1.2 KiB for each of its records.
+ * Limits on the size of verify's in-memory history. A run stores about 60 bytes per produced batch and 80 bytes per
+ * fetch, regardless of the number of records. The history checker expands one partition at a time and needs about
+ * 1.2 KiB per record.
  */
 
-/** Records of one run at most. */
+/** Maximum number of records in one run. */
 export const RECORDS_MAX = 3_000_000;
 
-/** Records of one partition at most, for each partition of the topic: the process stays below half a GiB. */
+/** Maximum number of records per partition, which keeps the process below 512 MiB of memory. */
 export const RECORDS_PER_PARTITION_MAX = 300_000;

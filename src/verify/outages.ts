@@ -1,28 +1,33 @@
-/** For how long the writers of a partition got no acknowledgement, though they asked for one. */
+/**
+ * Measures write unavailability: the time for which writes to a partition were attempted but none was acknowledged.
+ */
 
-/** One partition. Times are milliseconds of one clock. */
+/** Tracks the longest write outage of one partition. All times must come from the same clock. */
 export class Outages {
   #inFlight = 0;
-  /** Since when somebody has asked without success; undefined while nobody asks. */
+  /**
+   * Start time of the current wait for an acknowledgement. Undefined if no write is pending or has failed since the
+   * last success.
+   */
   #sinceMs: number | undefined;
   #longestMs = 0;
 
-  /** A write begins. */
+  /** Records the start of a write. */
   asked(nowMs: number): void {
     this.#inFlight += 1;
     this.#sinceMs ??= nowMs;
   }
 
-  /** A write ends. After one that failed somebody is still without an answer, until the next success. */
+  /** Records the end of a write. After a failed write, the outage continues until the next acknowledged write. */
   ended(nowMs: number, isAcknowledged: boolean): void {
     this.#inFlight -= 1;
     if (!isAcknowledged) return;
     this.#longestMs = this.longestMs(nowMs);
-    // Whoever still waits has seen the partition answer now.
+    // The partition is available, so restart the timer for any writes that are still in flight.
     this.#sinceMs = this.#inFlight > 0 ? nowMs : undefined;
   }
 
-  /** The longest time so far, one that goes on included. */
+  /** Returns the duration of the longest outage so far, including an ongoing one. */
   longestMs(nowMs: number): number {
     return Math.max(this.#longestMs, this.#sinceMs === undefined ? 0 : nowMs - this.#sinceMs);
   }

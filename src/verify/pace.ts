@@ -1,19 +1,19 @@
-/** Spreads records evenly over time: when the next ones may be sent. */
+/** Rate limiter that spreads a writer's records evenly over time. */
 
-/** How far a writer may be behind and still catch up, in milliseconds; the rest of an outage is not made good. */
+/** Maximum schedule delay that a writer may catch up on. This limits the burst after an outage. */
 const DEBT_MAX_MS = 500;
 
 export class Pace {
   readonly #msPerRecord: number;
   #dueMs: number;
 
-  /** The first records are due at `firstMs`. Times are milliseconds of one clock. */
+  /** @param firstMs - Time at which the first records may be sent. All times must come from the same clock. */
   constructor(recordsPerSecond: number, firstMs: number) {
     this.#msPerRecord = 1000 / recordsPerSecond;
     this.#dueMs = firstMs;
   }
 
-  /** Takes the turn of the next `records`; how long to wait for it. */
+  /** Reserves capacity for `records` records and returns the time to wait before sending them. */
   waitMs(nowMs: number, records: number): number {
     this.#dueMs = Math.max(this.#dueMs, nowMs - DEBT_MAX_MS);
     const waitMs = Math.max(0, this.#dueMs - nowMs);

@@ -1,7 +1,9 @@
 /**
- * The history of one partition in a compact form: a row of numbers for each batch that was sent and each poll,
- * and of what a poll returned only its runs. A run is a stretch in which offset and value both go up by one, as
- * the records of one batch do, so a record that is read again and again takes no room of its own.
+ * Stores the operation history of one partition in a columnar format, with one row per produced batch and one per
+ * poll.
+ *
+ * Poll results are run-length encoded. A run is a sequence of records whose offsets and values both increase by
+ * one, as in a batch, so rereading records needs little additional memory.
  */
 import type { Operation, Poll, ReadRecord, Send, SendOutcome } from '../history/types.js';
 import { Column } from './column.js';
@@ -10,22 +12,22 @@ const OUTCOMES: readonly SendOutcome[] = ['ok', 'failed', 'unknown'];
 
 const POLL_KINDS = ['ok', 'failed', 'assign'] as const;
 
-/** Stands for an offset that nobody told. */
+/** Sentinel for a batch whose offset is unknown. */
 const NO_OFFSET = -1;
 
-/** A batch of consecutive values. */
+/** A produced batch of consecutive values. */
 export interface SentBatch {
   readonly process: number;
   readonly firstValue: number;
   readonly count: number;
   readonly outcome: SendOutcome;
-  /** Undefined when the client was not told. */
+  /** Offset of the first record. Undefined if the batch was not acknowledged. */
   readonly baseOffset: number | undefined;
   readonly invokedAtMs: number;
   readonly completedAtMs: number;
 }
 
-/** A poll, or an assign: then there are no records, and `from` has no meaning. */
+/** A poll or an assign (seek) operation. For an assign, `records` is empty and `from` is unused. */
 export interface PollRow {
   readonly process: number;
   readonly kind: (typeof POLL_KINDS)[number];
@@ -85,13 +87,16 @@ export class PartitionHistory {
     this.#polls.runsEnd.push(this.#runs.offset.length);
   }
 
-  /** Memory that the rows take, in bytes. */
+  /** Memory used by the stored rows, in bytes. */
   get sizeBytes(): number {
     const tables = [this.#sends, this.#polls, this.#runs].map((table) => Object.values(table));
     return tables.flat().reduce((sum, column) => sum + column.length * 8, 0);
   }
 
-  /** The history as the judge takes it: made anew each time, a piece at a time. Those of one process are in order. */
+  /**
+   * Lazily expands the rows into operations for the history checker. The operations of each process are yielded in
+   * order.
+   */
   *operations(): Generator<Operation, void> {
     for (let row = 0; row < this.#sends.process.length; row++) yield* this.#sendsOf(row);
     let run = 0;

@@ -1,11 +1,13 @@
-/** Reads every partition once more from its beginning to its end: at the leader, then at each replica. */
+/**
+ * The final read phase of verify, which reads every partition in full from the leader and then from each replica.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { PartitionRef } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import type { Reader } from './drive.js';
 import type { Recorder } from './recorder.js';
 
-/** Process numbers of the last readers, one for each partition and broker. */
+/** First process ID of the final readers. Each combination of partition and broker has its own process ID. */
 const FINAL_READER_BASE = 30_000;
 const PROCESSES_PER_BROKER = 10_000;
 
@@ -13,12 +15,14 @@ const CALL_TIMEOUT_MS = 3_000;
 const PAUSE_MS = 100;
 const RECORDS_PER_READ = 2_000;
 
-/** A partition that gives nothing new for this long, in milliseconds, is given up. */
+/** Maximum time to keep reading a partition without making progress. */
 const STALL_MAX_MS = 20_000;
 
 /**
- * Reads up to the end that the leader names. Resolves with that end, or undefined when it could not be reached
- * in time; then what was not read proves nothing.
+ * Reads a partition from the leader up to the high watermark.
+ *
+ * @returns The high watermark, or undefined if the read timed out. In that case, unread records are not evidence of
+ * data loss.
  */
 export async function readToEnd(
   recorder: Recorder,
@@ -32,9 +36,9 @@ export async function readToEnd(
 }
 
 /**
- * Reads one replica up to `end`: the replicas must agree.
+ * Reads one replica up to `end`, so that the checker can verify that the replicas agree. Returns false on timeout.
  *
- * @param brokerNumber - From 0, to tell the readers apart.
+ * @param brokerNumber - Zero-based index of the broker, used to derive a unique process ID.
  */
 export function readReplica(
   recorder: Recorder,
@@ -68,7 +72,7 @@ async function readUpTo(
   return true;
 }
 
-/** Asks again while it fails; undefined after `STALL_MAX_MS`. */
+/** Retries a call until it succeeds. Returns undefined after `STALL_MAX_MS`. */
 async function patiently<T>(ask: () => Promise<T>): Promise<T | undefined> {
   const deadlineMs = performance.now() + STALL_MAX_MS;
   for (;;) {

@@ -1,4 +1,4 @@
-/** Does what clients do, and writes down what they were told: the history of all partitions, and its counts. */
+/** Performs the workload's produce and fetch calls, and records their results in a history for each partition. */
 import type { PartitionRef } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import type { ReadRecord, SendOutcome } from '../history/types.js';
@@ -7,16 +7,16 @@ import type { ReadOptions, Reader, Writer } from './drive.js';
 import { Outages } from './outages.js';
 import { PartitionHistory } from './partition-history.js';
 
-/** What happened to one partition. */
+/** The recorded history and outages of one partition. */
 export interface Recorded {
   readonly ref: PartitionRef;
   readonly history: PartitionHistory;
   readonly outages: Outages;
 }
 
-/** What came of a read. */
+/** Result of one poll. */
 export interface Polled {
-  /** Offset to read next: where it was, after a read that failed. */
+  /** Offset to read next. Unchanged if the poll failed. */
   readonly next: number;
   readonly ok: boolean;
 }
@@ -28,10 +28,10 @@ interface Partition extends Recorded {
 export class Recorder {
   readonly #partitions: readonly Partition[];
   readonly #recordBytes: number;
-  /** Records so far, by what their senders were told. */
+  /** Number of records sent so far, by outcome. */
   readonly counts: Record<SendOutcome, number> = { ok: 0, failed: 0, unknown: 0 };
 
-  /** The partitions 0, 1, ... of `topic`. */
+  /** Creates a recorder for partitions 0 to `partitionCount - 1` of `topic`. */
   constructor(topic: string, partitionCount: number, recordBytes: number) {
     this.#recordBytes = recordBytes;
     this.#partitions = Array.from({ length: partitionCount }, (_, partition) => ({
@@ -46,16 +46,17 @@ export class Recorder {
     return this.#partitions;
   }
 
-  /** Records sent so far, whatever became of them. */
+  /** Total number of records sent so far, regardless of outcome. */
   get sent(): number {
     return this.counts.ok + this.counts.failed + this.counts.unknown;
   }
 
   /**
-   * Has `writer` append `count` new values. Never again, whatever became of them.
+   * Appends `count` new values through `writer` and records the outcome. A value is never reused, even if the write
+   * fails.
    *
-   * @param before - The call of the same process before this one: written down first, so that the history has the calls
-   * of a process in their order.
+   * @param before - The previous send of the same process. It is recorded first, so that the history preserves the
+   * order of each process's calls.
    */
   async send(
     process: number,
@@ -85,10 +86,12 @@ export class Recorder {
       this.counts[outcome] += partCount;
       firstValue += partCount;
     }
-    invariant(firstValue === nextValue + count, 'every value has an outcome', { count });
+    invariant(firstValue === nextValue + count, 'the writer must report an outcome for every value', {
+      count,
+    });
   }
 
-  /** Reads once from `from` on. */
+  /** Fetches once, starting at offset `from`, and records the result if the fetch succeeds. */
   async poll(
     process: number,
     reader: Reader,
@@ -113,7 +116,7 @@ export class Recorder {
     }
   }
 
-  /** The process is about to read from somewhere else. */
+  /** Records that a reader process is about to seek to a different offset. */
   assign(process: number, ref: PartitionRef): void {
     const nowMs = performance.now();
     const at = { invokedAtMs: nowMs, completedAtMs: nowMs };
@@ -122,12 +125,14 @@ export class Recorder {
 
   #at(ref: PartitionRef): Partition {
     const partition = this.#partitions[ref.partition];
-    invariant(partition !== undefined, 'the partition is one of ours', { partition: ref.partition });
+    invariant(partition !== undefined, 'the partition must belong to the verify topic', {
+      partition: ref.partition,
+    });
     return partition;
   }
 }
 
-/** What a failed call promises. A defect of the client is no outcome: it ends the run. */
+/** Maps the error of a failed call to a send outcome. Rethrows internal errors, which abort the run. */
 function outcomeOf(error: unknown): SendOutcome {
   if (!(error instanceof BellwetherError) || error.reason === 'INTERNAL') throw error;
   return error.outcome === 'NOT_APPLIED' ? 'failed' : 'unknown';
@@ -136,15 +141,15 @@ function outcomeOf(error: unknown): SendOutcome {
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** What is read where no value of ours is: the judge calls it a phantom. */
+/** Sentinel for a record that this run did not produce. The history checker reports it as a phantom. */
 export const FOREIGN_VALUE = -1;
 
-/** `value` in decimal, then dots up to `sizeBytes`. */
+/** Encodes `value` in decimal, padded with dots to `sizeBytes`. */
 export function encodeValue(value: number, sizeBytes: number): Uint8Array {
   return encoder.encode(String(value).padEnd(sizeBytes, '.'));
 }
 
-/** The value in a record; `FOREIGN_VALUE` when a single byte is not as `encodeValue` wrote it. */
+/** Decodes a record value. Returns `FOREIGN_VALUE` unless the bytes exactly match the output of `encodeValue`. */
 export function decodeValue(bytes: Uint8Array | undefined, sizeBytes: number): number {
   const text = decoder.decode(bytes);
   const value = Number.parseInt(text, 10);

@@ -1,4 +1,6 @@
-/** The verdict: what the judge of histories says of each partition, added up, and what else a reader wants to know. */
+/**
+ * Builds the result of a verify run from the history checker's reports for all partitions and the run's statistics.
+ */
 import {
   ANOMALIES_PER_KIND_MAX,
   ANOMALY_KINDS,
@@ -9,54 +11,54 @@ import { checkHistory } from '../history/check.js';
 import type { Recorder } from './recorder.js';
 import type { Fault } from './fault-injection.js';
 
-/** What happened beside the history. */
+/** Information about a run that is not part of the operation history. */
 export interface Circumstances {
   readonly topic: string;
-  /** How long writers were at work, in seconds. */
+  /** Duration of the write phase, in seconds. */
   readonly drivenS: number;
-  /** True when it ended before its time, as it was told to. */
+  /** Whether the write phase was stopped before its configured duration. */
   readonly endedEarly: boolean;
-  /** How often each kind of fault was inflicted; empty without fault injection. */
+  /** Number of injected faults of each type. Empty if fault injection is disabled. */
   readonly faults: Readonly<Partial<Record<Fault, number>>>;
-  /** Changes of leadership from one broker to another, as the cluster told them. */
+  /** Number of failovers that the cluster reported. */
   readonly failovers: number;
-  /** Replicas that were read to the end, the leaders' own reading not counted. */
+  /** Number of replicas that were read in full, excluding the initial read from each leader. */
   readonly replicasRead: number;
-  /** Partitions and replicas that could not be read to the end, such as "t/0 at n2". */
+  /** Partitions and replicas that could not be read in full, such as "t/0 at n2". */
   readonly unreadable: readonly string[];
-  /** Brokers that the cluster did not hear at the end: their replicas were not read. */
+  /** Brokers that were unreachable at the end of the run. Their replicas were not read. */
   readonly brokersDown: readonly string[];
 }
 
-/** What a writer of a partition saw. */
+/** Write availability of one partition. */
 export interface PartitionVerdict {
   readonly partition: number;
-  /** Longest time in milliseconds for which writers asked and none was acknowledged. */
+  /** Longest time for which writes were attempted but none was acknowledged. */
   readonly longestUnavailableMs: number;
 }
 
 export interface Verdict extends Circumstances {
-  /** True when nothing is wrong: no anomaly, and every record could be looked for. */
+  /** Whether the run passed: no anomalies were found and `unreadable` is empty. */
   readonly ok: boolean;
-  /** Records, by what their senders were told. */
+  /** Number of records whose write was acknowledged. `unknown` and `refused` count the other two outcomes. */
   readonly acknowledged: number;
   readonly unknown: number;
   readonly refused: number;
-  /** Different records that were read. */
+  /** Number of distinct records that were read. */
   readonly found: number;
-  /** Acknowledged records that nobody read. */
+  /** Number of acknowledged records that were never read. */
   readonly missing: number;
   readonly counts: AnomalyCounts;
-  /** The gravest kind first, at most `ANOMALIES_PER_KIND_MAX` of each. */
+  /** Anomalies, most severe kind first, with at most `ANOMALIES_PER_KIND_MAX` of each kind. */
   readonly anomalies: readonly Anomaly[];
   readonly partitions: readonly PartitionVerdict[];
-  /** Memory that the history took, in bytes. */
+  /** Memory used by the history, in bytes. */
   readonly historyBytes: number;
 }
 
 /**
- * Judges the history of each partition for itself, one after the other, so that only one is unfolded at a time:
- * about 1.2 KiB for each of its records.
+ * Checks the history of each partition and combines the results. Partitions are checked one at a time, because an
+ * expanded history needs about 1.2 KiB per record.
  */
 export function judge(recorder: Recorder, circumstances: Circumstances): Verdict {
   const nowMs = performance.now();

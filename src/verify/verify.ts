@@ -1,4 +1,7 @@
-/** One run of verify from its topic to its verdict: write, read, break, mend, read all back, judge. */
+/**
+ * Runs `bellwether verify`: creates a topic, produces and consumes while injecting faults, reads all records back,
+ * and checks the history.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect } from '../client/connect.js';
 import type { BellwetherClient, PartitionRef, TlsOptions } from '../client/types/types.js';
@@ -11,21 +14,21 @@ import { RECORDS_MAX, RECORDS_PER_PARTITION_MAX } from './limits.js';
 import { judge, type Verdict } from './verdict.js';
 import { CALL_TIMEOUT_MS as WORK_TIMEOUT_MS, Workload } from './workload.js';
 
-/** Bound of a call that prepares or ends the run, in milliseconds. */
+/** Timeout of the calls that set up and clean up a run. */
 const CALL_TIMEOUT_MS = 15_000;
-/** How often progress is told, in milliseconds. */
+/** Interval between progress reports. */
 const PROGRESS_MS = 500;
 
 export interface VerifyOptions {
-  /** HOST:PORT of each broker to begin with. */
+  /** Bootstrap broker addresses, as HOST:PORT. */
   readonly brokers: readonly string[];
-  /** Left out: without TLS. */
+  /** TLS options. If omitted, connections use plaintext. */
   readonly tls?: TlsOptions;
-  /** As that of `connect`. */
+  /** Authentication token, passed to `connect`. */
   readonly token?: string;
   readonly partitions: number;
   readonly seconds: number;
-  /** Records in a second, over all partitions. */
+  /** Target rate in records per second, over all partitions. */
   readonly rate: number;
   readonly recordBytes: number;
   readonly injection?: {
@@ -33,27 +36,28 @@ export interface VerifyOptions {
     readonly faults: readonly Fault[];
     readonly everyMs: number;
   };
-  /** Ends the writing before its time; what is written then is read back and judged all the same. */
+  /** Signal that ends the write phase early. The records written so far are still read back and checked. */
   readonly stop: AbortSignal;
   readonly onProgress?: (progress: Progress) => void;
 }
 
-/** How far a run is. */
+/** Progress report of a verify run. */
 export interface Progress {
-  readonly phase: 'writing' | 'reading back' | 'judging';
+  readonly phase: 'writing' | 'reading back' | 'checking';
   readonly elapsedS: number;
   readonly acknowledged: number;
   readonly unknown: number;
   readonly failovers: number;
   readonly faults: number;
-  /** What is broken now, such as "kill n2". */
+  /** The active fault, such as "kill n2". Undefined if there is none. */
   readonly broken: string | undefined;
 }
 
 /**
- * Runs to the verdict. The topic is its own, and deleted when all is well; else it is left to be looked at.
+ * Runs the workload on a new topic and returns the verdict. The topic is deleted if the run passes, and is
+ * otherwise retained for inspection.
  *
- * @throws BellwetherError when the topic cannot be made, or the client has a defect.
+ * @throws BellwetherError if the topic cannot be created or the client has an internal error.
  */
 export async function verify(options: VerifyOptions): Promise<Verdict> {
   const clients: BellwetherClient[] = [];
@@ -63,7 +67,8 @@ export async function verify(options: VerifyOptions): Promise<Verdict> {
       ...(options.tls && { tls: options.tls }),
       ...(options.token !== undefined && { token: options.token }),
       timeoutMs: CALL_TIMEOUT_MS,
-      // Calls fail for as long as the cluster is broken: the verdict says for how long.
+      // Suppress retry warnings. Calls are expected to fail during faults, and the verdict reports the outage
+      // durations.
       onRetry: () => undefined,
     });
     clients.push(client);
@@ -101,7 +106,7 @@ async function run(options: VerifyOptions, open: Open): Promise<Verdict> {
     rate,
     recordsMax: Math.min(RECORDS_MAX, RECORDS_PER_PARTITION_MAX * partitions),
   });
-  // A fault that was asked for and found no time stands there with 0.
+  // Initialize every requested fault type to 0, so that it is reported even if it is never injected.
   const faults: Partial<Record<Fault, number>> = Object.fromEntries(
     (options.injection?.faults ?? []).map((fault) => [fault, 0]),
   );
@@ -130,10 +135,16 @@ async function run(options: VerifyOptions, open: Open): Promise<Verdict> {
     tell();
     const reading = await readBack(options, open, recorder, made);
     await failovers.stop();
-    state.phase = 'judging';
+    state.phase = 'checking';
     tell();
-    const seen = { topic, drivenS, endedEarly, faults, failovers: failovers.count };
-    const verdict = judge(recorder, { ...seen, ...reading });
+    const verdict = judge(recorder, {
+      topic,
+      drivenS,
+      endedEarly,
+      faults,
+      failovers: failovers.count,
+      ...reading,
+    });
     if (verdict.ok) await observer.admin.deleteTopic(topic);
     return verdict;
   } finally {
@@ -142,7 +153,9 @@ async function run(options: VerifyOptions, open: Open): Promise<Verdict> {
   }
 }
 
-/** Lets the workload run for its time, broken on the way; true when it was told to end before. */
+/**
+ * Runs the workload and the fault injector for the configured duration. Returns whether the run was stopped early.
+ */
 async function drive(
   { seconds, stop, injection }: VerifyOptions,
   workload: Workload,
@@ -151,26 +164,26 @@ async function drive(
   const over = new AbortController();
   const either = AbortSignal.any([over.signal, stop]);
   const isTold = (): boolean => stop.aborted;
-  const broken =
+  const injecting =
     injection === undefined ? Promise.resolve() : injectFaults({ ...injection, onFault, signal: either });
-  const brokenDown = broken.then(() => new Promise<never>(() => undefined));
-  brokenDown.catch(() => undefined);
+  const injectionFailed = injecting.then(() => new Promise<never>(() => undefined));
+  injectionFailed.catch(() => undefined);
   try {
     const time = pause(seconds * 1000, undefined, { signal: either }).catch(() => undefined);
-    await Promise.race([time, workload.failed, brokenDown]);
+    await Promise.race([time, workload.failed, injectionFailed]);
     const endedEarly = isTold();
     over.abort();
-    await broken;
+    await injecting;
     await injection?.cluster.whole(MEND_MAX_MS);
     return endedEarly;
   } finally {
     over.abort();
-    await broken.catch(() => undefined);
+    await injecting.catch(() => undefined);
     await workload.stop();
   }
 }
 
-/** How long the cluster may take to be whole again before it is read all the same, in milliseconds. */
+/** Maximum time to wait for the cluster to recover before the final read starts. */
 const MEND_MAX_MS = 15_000;
 
 async function readBack(
@@ -191,7 +204,7 @@ async function readBack(
   let replicasRead = 0;
   for (const [number, { id, address, alive }] of known.entries()) {
     if (!alive) continue;
-    // A client of this broker alone, which never asks who leads: all its reads go there.
+    // Use a client that knows only this broker and never looks up the leader, so that all reads go to this replica.
     const replica = reader(await open([address]));
     for (const [ref, end] of ends) {
       if (made[ref.partition]?.replicas.includes(id) !== true) continue;
@@ -203,7 +216,7 @@ async function readBack(
   return { replicasRead, unreadable, brokersDown };
 }
 
-/** The same list beginning elsewhere, so that readers of followers begin at different brokers. */
+/** Rotates the bootstrap list, so that the follower readers connect to different brokers first. */
 function rotated(brokers: readonly string[], by: number): readonly string[] {
   const at = by % brokers.length;
   return [...brokers.slice(at), ...brokers.slice(0, at)];

@@ -1,4 +1,4 @@
-/** Writers and readers at work on all partitions, until told to stop. */
+/** Runs concurrent writers and readers on all partitions until stopped. */
 import { setMaxListeners } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { PartitionRef } from '../client/types/types.js';
@@ -6,33 +6,33 @@ import type { Reader, ReadOptions, Writer } from './drive.js';
 import { Pace } from './pace.js';
 import type { Recorder } from './recorder.js';
 
-/** Process numbers: writers from 0, then the readers. */
+/** First process IDs of the leader readers and the follower readers. Writer process IDs start at 0. */
 const LEADER_READER_BASE = 10_000;
 const FOLLOWER_READER_BASE = 20_000;
 
-/** Batches that a writer sends in a second, about; the rate decides how large they are. */
+/** Approximate number of batches that each writer sends per second. The target rate determines the batch size. */
 const BATCHES_PER_SECOND = 20;
 
-/** Bound of a write and of a read, in milliseconds. */
+/** Timeout of each produce and fetch call. */
 export const CALL_TIMEOUT_MS = 3_000;
 const READ_WAIT_MS = 500;
-/** Pause of a reader that got nothing, so that one whose calls fail at once does not keep a processor busy. */
+/** Backoff after an empty or failed fetch, which prevents a busy loop if calls fail immediately. */
 const IDLE_MS = 20;
 
-/** How often a reader starts over somewhere before, in the mean after this many reads, and how far back at most. */
+/** Average number of fetches between a reader's random backward seeks, and the maximum seek distance in records. */
 const READS_BEFORE_ASSIGN = 200;
 const RECORDS_BACK_MAX = 2_000;
 
 export interface WorkloadOptions {
   readonly recorder: Recorder;
-  /** All of them write to each partition, so that their batches meet at its leader. */
+  /** Writers. Each one writes to every partition, so that their batches interleave on the leader. */
   readonly writers: readonly Writer[];
   readonly readers: Reader;
-  /** Reads from followers: one for each partition. */
+  /** Readers that may fetch from followers, one per partition. */
   readonly followerReaders: readonly Reader[];
-  /** Records in a second, over all partitions. */
+  /** Target rate in records per second, over all partitions. */
   readonly rate: number;
-  /** Records that are sent at most; then writers rest. */
+  /** Total number of records after which the writers stop. */
   readonly recordsMax: number;
 }
 
@@ -41,13 +41,13 @@ export class Workload {
   readonly #stop = new AbortController();
   readonly #loops: Promise<void>[] = [];
   #fail: (error: unknown) => void = () => undefined;
-  /** Rejects at a defect of the client; else it is pending for ever. */
+  /** Rejects if a reader or writer has an internal error. Never resolves. */
   readonly failed = new Promise<never>((_, reject) => (this.#fail = reject));
 
   constructor(options: WorkloadOptions) {
     this.#options = options;
     this.failed.catch(() => undefined);
-    // Each loop that rests listens: as many as there are loops.
+    // Disable the listener limit, because every sleeping loop adds an abort listener.
     setMaxListeners(0, this.#stop.signal);
     for (const { ref } of options.recorder.partitions) {
       options.writers.forEach((writer, i) => {
@@ -61,17 +61,17 @@ export class Workload {
     }
   }
 
-  /** Resolves once every call has ended. */
+  /** Stops the workload and resolves when all in-flight calls have completed. */
   async stop(): Promise<void> {
     this.#stop.abort();
     await Promise.allSettled(this.#loops);
   }
 
-  /** Batch after batch; a value whose fate is unknown is not given to the writer again. */
+  /** Sends batches until the workload stops. A value whose outcome is unknown is not sent again. */
   async #write(process: number, writer: Writer, ref: PartitionRef): Promise<void> {
     const { recorder, writers, rate, recordsMax } = this.#options;
     const ownRate = rate / (recorder.partitions.length * writers.length);
-    /** Those under way, oldest first: each ends after those before it. */
+    /** In-flight sends, oldest first. They complete in this order. */
     const sends: Promise<void>[] = [];
     const pace = new Pace(ownRate, performance.now() + (Math.random() * 1000) / BATCHES_PER_SECOND);
     const sizeMax = Math.max(1, Math.ceil((2 * ownRate) / BATCHES_PER_SECOND) - 1);
@@ -80,14 +80,14 @@ export class Workload {
       await this.#rest(pace.waitMs(performance.now(), count));
       if (this.#stop.signal.aborted) break;
       const send = recorder.send(process, writer, ref, count, sends.at(-1));
-      send.catch(() => undefined); // Awaited below.
+      send.catch(() => undefined); // Avoid an unhandled rejection. The promise is awaited below.
       sends.push(send);
       if (sends.length >= writer.callsAtOnce) await sends.shift();
     }
     await Promise.all(sends);
   }
 
-  /** On and on, and now and then again from somewhere before. */
+  /** Fetches continuously and occasionally seeks back to an earlier offset. */
   async #read(process: number, reader: Reader, ref: PartitionRef, allowFollower: boolean): Promise<void> {
     const { recorder } = this.#options;
     let position = 0;
@@ -108,7 +108,7 @@ export class Workload {
     }
   }
 
-  /** Waits, but not beyond the stop. */
+  /** Sleeps for `ms` milliseconds or until the workload stops. */
   async #rest(ms: number): Promise<void> {
     if (ms > 0) await pause(ms, undefined, { signal: this.#stop.signal }).catch(() => undefined);
   }

@@ -5,7 +5,7 @@ import { BridgeHarness, initialised, LEADER_LINE } from './harness.js';
 const request = (body: string) => `{"src":"c1","dest":"n1","body":${body}}`;
 
 it.each([
-  ['pretty-printed JSON', ['{', '  "src": "c0",', '  "dest": "n1"', '}'], 'each line is one message'],
+  ['pretty-printed JSON', ['{', '  "src": "c0",', '  "dest": "n1"', '}'], 'write one JSON message per line'],
   ['UTF-16', [Buffer.from('\uFEFF{}', 'utf16le')], 'the input is UTF-16'],
   ['UTF-16 that does not say so', [Buffer.from('{}', 'utf16le')], 'the input is UTF-16'],
 ])('of %s the cause is told once, and the exit code is 1', async (_name, lines, cause) => {
@@ -18,36 +18,40 @@ it.each([
 
 describe('bad input', () => {
   it.each([
-    ['broken JSON', '{"src":"c1",', 'a line is not JSON'],
-    ['JSON that is no object', '[1]', 'a line is not a JSON object'],
-    ['null', 'null', 'a line is not a JSON object'],
-    ['deep nesting', '['.repeat(500_000), 'a line is not JSON'],
+    ['broken JSON', '{"src":"c1",', 'invalid JSON'],
+    ['JSON that is no object', '[1]', 'message must be a JSON object'],
+    ['null', 'null', 'message must be a JSON object'],
+    ['deep nesting', '['.repeat(500_000), 'invalid JSON'],
     ['no src', '{"dest":"n1","body":{"type":"init","msg_id":1}}', 'src: must be a string'],
     ['src of another type', '{"src":7,"dest":"n1","body":{"msg_id":1}}', 'src: must be a string'],
     ['no body', '{"src":"c1","dest":"n1"}', 'body: must be an object'],
     ['a body that is a list', request('[]'), 'body: must be an object'],
-    ['no msg_id', request('{"type":"poll"}'), 'body.msg_id: must be an integer from 0 (poll from c1)'],
-    ['a negative msg_id', request('{"type":"poll","msg_id":-1}'), 'body.msg_id: must be an integer from 0'],
+    ['no msg_id', request('{"type":"poll"}'), 'body.msg_id: must be a non-negative integer (poll from c1)'],
+    [
+      'a negative msg_id',
+      request('{"type":"poll","msg_id":-1}'),
+      'body.msg_id: must be a non-negative integer',
+    ],
     [
       'a fractional msg_id',
       request('{"type":"poll","msg_id":1.5}'),
-      'body.msg_id: must be an integer from 0',
+      'body.msg_id: must be a non-negative integer',
     ],
     ['a huge msg_id', request('{"type":"poll","msg_id":9007199254740993}'), 'body.msg_id: must be'],
     [
       'a msg_id in a string',
       request('{"type":"poll","msg_id":"1"}'),
-      'body.msg_id: must be an integer from 0',
+      'body.msg_id: must be a non-negative integer',
     ],
-    ['an answer nobody asked for', request('{"type":"init_ok","msg_id":1}'), 'answers nothing'],
-    ['an error', request('{"type":"error","msg_id":1,"code":10,"text":"no"}'), 'answers nothing'],
-    ['an unknown reply', request('{"type":"x","msg_id":1,"in_reply_to":0}'), 'answers nothing'],
-    ['an empty line', '', 'an empty line was ignored'],
+    ['an answer nobody asked for', request('{"type":"init_ok","msg_id":1}'), 'ignored an unexpected reply'],
+    ['an error', request('{"type":"error","msg_id":1,"code":10,"text":"no"}'), 'ignored an unexpected reply'],
+    ['an unknown reply', request('{"type":"x","msg_id":1,"in_reply_to":0}'), 'ignored an unexpected reply'],
+    ['an empty line', '', 'ignored an empty line'],
     ['a line that is not UTF-8', Uint8Array.of(0x22, 0xff, 0x22), 'is not valid UTF-8'],
     [
       'a line of 10 MB',
       Buffer.alloc(10_000_000, 'x'),
-      'the line has more than 1048576 bytes, and was dropped; nobody to answer',
+      'ignored a line without replying: line exceeds the maximum size of 1048576 bytes',
     ],
   ])(
     'with nobody to answer is one log line, and the next line is served: %s',
@@ -66,12 +70,12 @@ describe('bad input', () => {
     ['no dest', '{"src":"c1","body":{"type":"poll","msg_id":2}}', 12, 'dest: must be a string'],
     ['no type', request('{"msg_id":2}'), 12, 'body.type: must be a string'],
     ['type of another type', request('{"type":7,"msg_id":2}'), 12, 'body.type: must be a string'],
-    ['unknown type', request('{"type":"fly","msg_id":2}'), 10, 'body.type: "fly" is not served'],
+    ['unknown type', request('{"type":"fly","msg_id":2}'), 10, 'body.type: unsupported message type "fly"'],
     [
       'a type of Object.prototype',
       request('{"type":"constructor","msg_id":2}'),
       10,
-      'body.type: "constructor"',
+      'body.type: unsupported message type "constructor"',
     ],
     [
       'a missing field',
@@ -131,7 +135,7 @@ describe('bad input', () => {
     const bridge = await initialised();
     bridge.write(request('{"type":"fly","msg_id":2}'));
     expect(await bridge.nextLine()).toBe(
-      '{"src": "n1", "dest": "c1", "body": {"type": "error", "in_reply_to": 2, "code": 10, "text": "body.type: \\"fly\\" is not served", "reason": "INVALID_REQUEST", "outcome": "NOT_APPLIED", "msg_id": 1}}',
+      '{"src": "n1", "dest": "c1", "body": {"type": "error", "in_reply_to": 2, "code": 10, "text": "body.type: unsupported message type \\"fly\\"", "reason": "INVALID_REQUEST", "outcome": "NOT_APPLIED", "msg_id": 1}}',
     );
     await bridge.finish();
   });
@@ -141,7 +145,7 @@ describe('bad input', () => {
     bridge.write('{"src": "a\\nb\\u001b[31m", "body": {"type": "x"}}');
     await bridge.finish();
     expect(bridge.logged).toEqual([
-      'body.msg_id: must be an integer from 0 (x from a\\u000ab\\u001b[31m); nobody to answer, ignored',
+      'ignored a line without replying: body.msg_id: must be a non-negative integer (x from a\\u000ab\\u001b[31m)',
     ]);
   });
 

@@ -33,8 +33,8 @@ describe('the end of input', () => {
     expect(await bridge.finish()).toHaveLength(1);
     expect(await bridge.done).toBe(0);
     expect(bridge.logged).toEqual([
-      'partition_leader from c1 (msg_id 2) was not answered within 10 ms of the end of input',
-      'produce from c1 (msg_id 3) was not answered within 10 ms of the end of input',
+      'partition_leader from c1 (msg_id 2) did not complete within 10 ms after the end of input',
+      'produce from c1 (msg_id 3) did not complete within 10 ms after the end of input',
     ]);
     slow.resolve();
     await turn();
@@ -101,7 +101,7 @@ describe('the end of input', () => {
     failing.cluster.close = () => Promise.reject(new Error('stuck'));
     await failing.finish();
     expect(await failing.done).toBe(0);
-    expect(failing.logged).toEqual(['closing the cluster failed: stuck']);
+    expect(failing.logged).toEqual(['failed to close the cluster: stuck']);
   });
 
   it('waits a bounded time for the cluster to close', async () => {
@@ -112,7 +112,7 @@ describe('the end of input', () => {
     await turn();
     await vi.advanceTimersByTimeAsync(CLOSE_MS);
     expect(await bridge.done).toBe(0);
-    expect(bridge.logged).toEqual(['closing the cluster took longer than 5000 ms']);
+    expect(bridge.logged).toEqual(['timed out after 5000 ms waiting for the cluster to close']);
   });
 
   it('comes too when the input fails, or when nobody reads the output any more', async () => {
@@ -125,7 +125,7 @@ describe('the end of input', () => {
       },
     });
     expect(await runBridge({ input: broken, output: new PassThrough(), log, openCluster })).toBe(0);
-    expect(logged).toEqual(['input: EIO']);
+    expect(logged).toEqual(['cannot read input: EIO']);
     const input = new PassThrough();
     const output = new Writable({
       write(_chunk, _encoding, done) {
@@ -134,6 +134,6 @@ describe('the end of input', () => {
     });
     input.write(`${INIT_LINE}\n`);
     expect(await runBridge({ input, output, log, openCluster })).toBe(0);
-    expect(logged[1]).toBe('output: EPIPE; nobody is left to answer');
+    expect(logged[1]).toBe('cannot write replies, stopping: EPIPE');
   });
 });

@@ -42,13 +42,13 @@ describe('init', () => {
     expect(await bridge.nextReply()).toMatchObject({
       src: 'n1',
       dest: 'c1',
-      body: { code: 22, text: 'body.type: init comes first' },
+      body: { code: 22, text: 'body.type: the node is not initialized; send init first' },
     });
     bridge.write(INIT_LINE, INIT_LINE.replaceAll('"n1"', '"n2"').replace('"n2","n2"', '"n1","n2"'));
     expect((await bridge.nextReply()).body).toMatchObject({ type: 'init_ok' });
     expect(await bridge.nextReply()).toMatchObject({
       src: 'n1',
-      body: { code: 22, text: 'body.type: init was already served, this node is n1' },
+      body: { code: 22, text: 'body.type: already initialized as node n1' },
     });
     expect(bridge.opened).toHaveLength(1);
     await bridge.finish();

@@ -69,7 +69,7 @@ describe('the first use of a topic', () => {
 
   it('refuses to create more than 64 partitions', async () => {
     const { cluster, lead } = setUp();
-    await expect(lead(64)).rejects.toThrow('body.partition: orders has no partition 64');
+    await expect(lead(64)).rejects.toThrow('body.partition: topic orders has no partition 64');
     expect(cluster.callsOf('createTopic')).toEqual([]);
     await expect(lead(63)).resolves.toMatchObject({ term: 1 });
   });

@@ -41,6 +41,6 @@ describe('writeJson', () => {
   });
 
   it('rejects a number that JSON has no form for', () => {
-    expect(() => writeJson(Number.NaN)).toThrow('JSON has finite numbers only');
+    expect(() => writeJson(Number.NaN)).toThrow('JSON numbers must be finite');
   });
 });

@@ -149,11 +149,11 @@ describe('bellwether verify', () => {
   });
 
   it.each([
-    [['--torment', 'kill'], /say --local 3/],
+    [['--torment', 'kill'], /add --local 3/],
     [['--local', '3', '--faults', 'kill,burn'], /list of kill, pause, cut/],
-    [['--local', '3', '--brokers', '127.0.0.1:1'], /exclude each other/],
-    [['--local', '3', '--every', '3'], /a time such as 3s/],
-    [['--seconds', '86400', '--rate', '20000'], /would not fit in memory/],
+    [['--local', '3', '--brokers', '127.0.0.1:1'], /mutually exclusive/],
+    [['--local', '3', '--every', '3'], /a duration such as 3s/],
+    [['--seconds', '86400', '--rate', '20000'], /in-memory history/],
   ])('refuses %j', async (args, message) => {
     const { exitCode, stderr } = await run(['verify', ...args]);
     expect(exitCode).toBe(EXIT_CODE.usage);
