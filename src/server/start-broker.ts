@@ -202,15 +202,9 @@ function assemble(
   const { config, log, onFatal } = options;
   const { peers, clients, outside, tls, metrics, onDefect, advertised: address } = addressed;
   const transport = new GrpcPeerTransport({ tls, onWarning: (text) => log('warn', text) });
-  /**
-   * Peer addresses by broker ID. Filled in by `start`, because ephemeral ports are known only after all brokers
-   * have bound.
-   */
+  // Filled in by `start`, because ephemeral ports are known only after all brokers have bound.
   const peerAddresses = new Map<string, string>();
-  /**
-   * Closes all peer connections, so that peers detect a stopped or failed broker as down even if its process keeps
-   * running.
-   */
+  // Peers must detect a stopped or failed broker as down even if its process keeps running.
   const cutOff = (): void => {
     transport.close();
     peerService.close();
@@ -298,6 +292,7 @@ async function takePart(broker: Broker, service: Service, { kafka, outside }: Ad
   broker.readiness.look();
   if (!isRegistered) return;
   await broker.features.settled();
+  await broker.disk.space.firstCheck;
   if (!broker.isServing) return;
   kafka?.server.serve(service);
   outside.serveKafka();

@@ -43,7 +43,7 @@ describe('a cluster with TLS', () => {
       async () => ({ tls: await userFiles(folder, authority(), 'alice') }),
       /certificate/,
     ],
-    ['speaks no TLS', async () => ({}), /may speak TLS: name its CA/],
+    ['speaks no TLS', async () => ({}), /if the broker uses TLS, specify its CA certificate/],
   ])('says why to a client that %s', async (_, options, why) => {
     let tell: (message: string) => void = () => undefined;
     const told = new Promise<string>((resolve) => (tell = resolve));
@@ -57,7 +57,7 @@ describe('a cluster with TLS', () => {
     await asked;
   });
 
-  it('tells when certificates end, and how much its disks have left', async () => {
+  it('reports certificate expiry and free disk space', async () => {
     const client = await cluster.client();
     const nowMs = Date.now();
     for (const { certificatesEndMs, diskFreeBytes } of await client.admin.describeHealth()) {

@@ -55,6 +55,7 @@ export class DiskSpace {
   readonly #reserveBytes: number;
   readonly #log: (message: string, facts: Readonly<Record<string, unknown>>) => void;
   #freeBytes = Infinity;
+  #firstCheck = Promise.resolve();
   #isShort = false;
   #whileShort: (() => void) | undefined;
   #roomMadeMs = -Infinity;
@@ -76,7 +77,13 @@ export class DiskSpace {
   }
 
   start(): void {
-    this.#lookIn(DISK_SPACE_LOOK_MS);
+    this.#cancel = () => undefined;
+    this.#firstCheck = this.#look();
+  }
+
+  /** Resolves when the free space has been measured for the first time. */
+  get firstCheck(): Promise<void> {
+    return this.#firstCheck;
   }
 
   #lookIn(pauseMs: number): void {

@@ -96,6 +96,7 @@ describe('the disk space of a broker', () => {
 
   it('lets less wait for the disk, the nearer the reserve is', async () => {
     const rig = new Rig();
+    rig.freeBytes = 2 ** 40;
     rig.space.start();
     const max = CLIENT_WRITE_BYTES_MAX;
     const limits: number[] = [];
