@@ -75,7 +75,7 @@ export const ERROR_TABLE = {
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning: 'The user or token does not exist.',
-    action: 'List the users and their tokens with ListUsers (`bellwether user list`).',
+    action: 'List the users and their tokens with `bellwether user list`.',
   },
   USER_CHANGE_REFUSED: {
     code: GRPC_CODE.FAILED_PRECONDITION,
@@ -111,7 +111,7 @@ export const ERROR_TABLE = {
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning: 'The topic or partition does not exist.',
-    action: 'Create the topic, or list the existing topics with `bellwether metadata`.',
+    action: 'Check the topic name and partition number with `bellwether metadata`, or create the topic.',
   },
   UNKNOWN_TOPIC_ID: {
     code: GRPC_CODE.NOT_FOUND,
@@ -191,7 +191,8 @@ export const ERROR_TABLE = {
     retry: 'refresh_metadata',
     meaning:
       'The partition has no known leader: an election is in progress, or a quorum of replicas is unreachable.',
-    action: 'Retry. If the error persists, restart the brokers that are down.',
+    action:
+      'Retry. If the error persists, a majority of the replicas is unavailable: restart the brokers that are down.',
   },
   NOT_ENOUGH_REPLICAS: {
     code: GRPC_CODE.UNAVAILABLE,
@@ -199,7 +200,8 @@ export const ERROR_TABLE = {
     retry: 'same_broker',
     meaning:
       'There are fewer in-sync replicas than min_insync_replicas, or the leader cannot reach a quorum.',
-    action: 'Retry. If the error persists, restart the brokers that are down.',
+    action:
+      'Retry. If the error persists, a majority of the replicas is unavailable: restart the brokers that are down.',
   },
   LEADERSHIP_LOST: {
     code: GRPC_CODE.ABORTED,

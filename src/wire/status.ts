@@ -105,9 +105,10 @@ function explained(error: ReceivedError): BellwetherError | undefined {
 function asSent({ reason, message, metadata, leaderHint }: StatusDetails, cause: unknown): BellwetherError {
   if (isReason(reason)) {
     const plain = new BellwetherError(reason, message, { metadata, leaderHint, cause });
-    const end = advice(plain);
-    if (!message.endsWith(end)) return plain;
-    return new BellwetherError(reason, message.slice(0, -end.length), { metadata, leaderHint, cause });
+    // The recommended action is not matched, because its wording differs between releases.
+    const end = message.lastIndexOf(`. ${OUTCOME_TEXT[plain.outcome]} `);
+    if (end < 0) return plain;
+    return new BellwetherError(reason, message.slice(0, end), { metadata, leaderHint, cause });
   }
   // The reason is from a newer broker, so its outcome is not known. Use INTERNAL, whose outcome is UNKNOWN.
   return new BellwetherError('INTERNAL', `${reason}: ${message}`, {
@@ -123,8 +124,8 @@ function textOf(error: BellwetherError): string {
 }
 
 /**
- * Returns the outcome and recommended action that are appended to every status message. Clients, including released
- * SDKs, remove this suffix by exact match.
+ * Returns the outcome and recommended action that are appended to every status message. The SDK removes this
+ * suffix.
  */
 function advice(error: BellwetherError): string {
   return `. ${OUTCOME_TEXT[error.outcome]} ${error.row.action}`;

@@ -64,7 +64,7 @@ function state(changes: Partial<UpState>): UpState {
 describe('the report', () => {
   it('leaves out a broker that was removed, with one plain line', () => {
     expect(notices(state({ ends: new Map([['n1', REMOVED]]) }))).toEqual([
-      'n1 was removed from the cluster; its data folder is not used any more.',
+      'n1 was removed from the cluster; its data directory is no longer used.',
     ]);
   });
 
@@ -99,9 +99,9 @@ describe('the report', () => {
   });
 
   it('gives no advice to start a removed broker again, and claims nothing of a quorum', () => {
-    expect(lossText(N1, REMOVED, [N2, N3])).toBe('n1 was removed from the cluster and has ended.');
+    expect(lossText(N1, REMOVED, [N2, N3])).toBe('n1 was removed from the cluster and has exited.');
     const killed = lossText(N1, { how: 'SIGKILL', said: undefined }, [N2]);
-    expect(killed).toContain('Broker n1 ended (SIGKILL). Local brokers still running: n2.');
+    expect(killed).toContain('Broker n1 exited (SIGKILL). Local brokers still running: n2.');
     expect(killed).toContain('serve --id n1');
     expect(killed).not.toContain('quorum');
   });

@@ -79,7 +79,7 @@ it('readers get every record, and no broker ends', async () => {
   }
   await expectWhole(client);
   expect(await client.partitionLeader(REF)).toMatchObject({ leader, term });
-  expect(cluster.stderr(leader)).toContain('mended a damaged segment');
+  expect(cluster.stderr(leader)).toContain('repaired a corrupt segment');
 
   // Group 0 is read at the start, before the broker hears anybody.
   const other = cluster.ids.find((id) => id !== leader) ?? '';

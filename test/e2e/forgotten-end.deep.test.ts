@@ -40,7 +40,7 @@ it('nothing is lost, and the broker comes back as one that lost its disk', async
   cluster.launch('n2');
   cluster.launch('n3');
   await until('n3 says what it found', () =>
-    Promise.resolve(cluster.stderr('n3').includes('cannot know what it promised')),
+    Promise.resolve(cluster.stderr('n3').includes('may have lost votes or acknowledged entries')),
   );
   cluster.launch('n1');
   await until('n3 has another disk', async () => {
@@ -63,5 +63,5 @@ it('a broker whose records nobody else has is refused instead', async () => {
   cluster.launch('n1');
   expect(await cluster.ended('n1')).toBe(1);
   expect(cluster.stderr('n1')).toContain('STORAGE_CORRUPT');
-  expect(cluster.stderr('n1')).toContain('the file was cut short');
+  expect(cluster.stderr('n1')).toContain('the file is truncated');
 });

@@ -23,12 +23,12 @@ it('a broker is added and used, another is removed, and its process ends', async
     const others = ['n2', 'n3', 'n4'];
     const removed = await run('broker', 'remove', 'n1');
     expect(removed.stderr.trimEnd().split('\n').at(-1)).toBe(
-      `moved ${held}/${held} partitions off n1; it is gone`,
+      `moved ${held}/${held} partitions off n1; the broker was removed`,
     );
     expect([removed.stdout, removed.code]).toEqual([`n1\ttrue\t${held}\t${held}\n`, 0]);
     expect(await cluster.ended('n1')).toBe(0);
     expect(cluster.stderr('n1').trimEnd().split('\n').at(-1)).toMatch(
-      /^bellwether: broker n1 was removed from the cluster; to have it back, run /,
+      /^bellwether: broker n1 was removed from the cluster; to add it back, run /,
     );
 
     const brokers = await client.admin.listBrokers();
@@ -45,13 +45,19 @@ it('a broker is added and used, another is removed, and its process ends', async
 it('refusals say who, why and what next', async () => {
   await underLoad(1, async ({ run }) => {
     const refusals: readonly (readonly [string, string])[] = [
-      ['broker replace n3', 'n3 is running with the disk that would be declared lost; stop it first'],
-      ['broker replace n9', 'the cluster has no broker n9'],
-      ['broker remove n1', 'no other active broker can take the replica of t/0 on n1; add a broker first'],
-      ['broker add n1=127.0.0.1:1', 'broker n1 is in the cluster, with status ACTIVE'],
-      ['topic reassign t 0 --replicas n1,n9', 'the cluster has no broker n9'],
+      ['broker replace n3', 'broker n3 is running with the disk that would be declared lost; stop it first'],
+      ['broker replace n9', 'broker n9 is not a member of the cluster'],
+      [
+        'broker remove n1',
+        'no other active broker is available for the replica of t/0 on n1; add a broker first',
+      ],
+      ['broker add n1=127.0.0.1:1', 'broker n1 is already in the cluster, with status ACTIVE'],
+      ['topic reassign t 0 --replicas n1,n9', 'broker n9 is not in the cluster'],
       ['topic reassign t 0 --cancel', 't/0 is not being reassigned'],
-      ['topic create x --replication-factor 4', 'replication factor 4 asked for, 3 brokers are active'],
+      [
+        'topic create x --replication-factor 4',
+        'replication factor 4 is larger than the number of active brokers (3)',
+      ],
     ];
     const answers = refusals.map(async ([command, text]) => {
       const { code, stdout, stderr } = await run(...command.split(' '));

@@ -51,7 +51,7 @@ it('SIGHUP leaves a broker running, and SIGTERM ends it in order', async () => {
     await says('got SIGHUP');
     broker.kill('SIGTERM');
     expect(await ended).toEqual([0, null]);
-    expect(stderr).toContain('"msg":"handed over"');
+    expect(stderr).toContain('"msg":"leadership transferred"');
   } finally {
     broker.kill('SIGKILL');
     await folder.remove();

@@ -121,14 +121,16 @@ describe('bellwether up', () => {
       const bootstrap = ['--bootstrap', at(1)];
       expect(await bellwether(['broker', 'add', `n4=${at(7)}`, ...bootstrap])).toMatchObject({ code: 0 });
       expect(await bellwether(['broker', 'remove', 'n1', ...bootstrap])).toMatchObject({ code: 0 });
-      const ended = 'n1 was removed from the cluster and has ended.';
+      const ended = 'n1 was removed from the cluster and has exited.';
       await until('the end of n1 is told', () => Promise.resolve(first.said.text.includes(ended)));
       expect(first.said.text).not.toContain('To start it again');
       await stopped(first.child);
       await stopped(n4);
 
       const second = await up();
-      expect(second.said.text).toContain('n1 was removed from the cluster; its data folder is not used');
+      expect(second.said.text).toContain(
+        'n1 was removed from the cluster; its data directory is no longer used',
+      );
       expect([...second.said.text.matchAll(/(n\d) .* pid /g)].map(([, id]) => id)).toEqual([
         'n2',
         'n3',

@@ -30,7 +30,7 @@ function failures({ operations }: HistoryRecorder): readonly unknown[] {
 async function stop({ cluster }: Stage, id: string): Promise<void> {
   cluster.signal(id, 'SIGTERM');
   expect(await cluster.ended(id)).toBe(0);
-  expect(cluster.stderr(id)).toMatch(/"ledStill":0,"msg":"handed over"/);
+  expect(cluster.stderr(id)).toMatch(/"ledStill":0,"msg":"leadership transferred"/);
 }
 
 it('a leader that is told to stop costs no client a failed call', async ({ annotate }) => {
@@ -89,7 +89,7 @@ it('a broker of `up` that gets the signal itself costs no client a failed call e
     })();
     await recorder.moreAcknowledged(20, 10_000);
     process.kill(pid, 'SIGTERM');
-    await says(`Broker ${leader} ended (exit code 0)`);
+    await says(`Broker ${leader} exited (exit code 0)`);
     await recorder.moreAcknowledged(20, 10_000);
     isOver = true;
     await writing;

@@ -18,7 +18,8 @@ import { Status } from '../../gen/google/rpc/status.js';
 import { BellwetherError, type Reason } from '../../src/errors/bellwether-error.js';
 import { ERROR_TABLE, GRPC_CODE } from '../../src/errors/error-table.js';
 import { clientChannelOptions } from '../../src/wire/channel-options.js';
-import { fromServiceError, toServiceError } from '../../src/wire/status.js';
+import { fromServiceError, fromStatus, toServiceError } from '../../src/wire/status.js';
+import { statusOf } from '../../src/wire/status-details.js';
 
 const REASONS = Object.keys(ERROR_TABLE) as Reason[]; // The keys are the reasons.
 const PATH = '/test.Test/Call';
@@ -261,4 +262,9 @@ describe('errors without details of ours', () => {
       expect(fromServiceError(thrown).reason).toBe('INTERNAL');
     }
   });
+});
+
+it('removes the recommended action from a message even if another release worded it differently', () => {
+  const status = statusOf(new BellwetherError('NO_LEADER', ''), 'no leader. Not applied. Send it again.');
+  expect(fromStatus(status).message).toBe('no leader');
 });

@@ -14,7 +14,7 @@ import { compiledAhead, letHeapGrow } from '../launch/v8-flags.js';
 import { DamagedSegmentError } from '../../storage/format/damaged-segment-error.js';
 
 export function addServeCommand(program: Command, io: CliIo): void {
-  program
+  const serveCommand = program
     .command('serve')
     .description(
       'Run one broker until Ctrl-C or SIGTERM. On SIGTERM, the broker transfers its partition leadership before it exits.',
@@ -32,29 +32,8 @@ export function addServeCommand(program: Command, io: CliIo): void {
       'IDs and --peer-listen addresses of all brokers; with --join, a subset is enough',
     )
     .option('--data <dir>', 'data directory; each broker needs its own')
-    .option('--join', 'join an existing cluster instead of bootstrapping a new one from --peers')
-    .option('--advertise <host:port>', 'address advertised to gRPC clients (default: --listen)')
-    .option(
-      '--kafka-listen <host:port[+]>',
-      'listener address for Kafka clients; with +, use the next free port if this one is in use (default: disabled)',
-    )
-    .option('--kafka-advertise <host:port>', 'address advertised to Kafka clients (default: --kafka-listen)')
-    .option(
-      '--outside-listen <host:port>',
-      "listener address for gRPC clients outside the brokers' network, such as a container network",
-    )
-    .option(
-      '--outside-advertise <host:port>',
-      'address advertised to external gRPC clients (default: --outside-listen)',
-    )
-    .option(
-      '--kafka-outside-listen <host:port>',
-      "listener address for Kafka clients outside the brokers' network",
-    )
-    .option(
-      '--kafka-outside-advertise <host:port>',
-      'address advertised to external Kafka clients (default: --kafka-outside-listen)',
-    )
+    .option('--join', 'join an existing cluster instead of bootstrapping a new one from --peers');
+  addListenerOptions(serveCommand)
     .option('--tls-dir <dir>', 'enable TLS with the ca.crt, broker.crt and broker.key in this directory')
     .option('--require-tls', 'fail to start if a non-loopback listener would accept plaintext connections')
     .option('--allow-plaintext', 'with --tls-dir, also accept plaintext connections while migrating to TLS')
@@ -93,6 +72,32 @@ export function addServeCommand(program: Command, io: CliIo): void {
       'delay between upgrading the last broker and raising the feature level (default 600000)',
     )
     .action((flags: Readonly<Record<string, unknown>>, command: Command) => serve(io, flags, command));
+}
+
+function addListenerOptions(command: Command): Command {
+  return command
+    .option('--advertise <host:port>', 'address advertised to gRPC clients (default: --listen)')
+    .option(
+      '--kafka-listen <host:port[+]>',
+      'listener address for Kafka clients; with +, use the next free port if this one is in use (default: disabled)',
+    )
+    .option('--kafka-advertise <host:port>', 'address advertised to Kafka clients (default: --kafka-listen)')
+    .option(
+      '--outside-listen <host:port>',
+      "listener address for gRPC clients outside the brokers' network, such as a container network",
+    )
+    .option(
+      '--outside-advertise <host:port>',
+      'address advertised to external gRPC clients (default: --outside-listen)',
+    )
+    .option(
+      '--kafka-outside-listen <host:port>',
+      "listener address for Kafka clients outside the brokers' network",
+    )
+    .option(
+      '--kafka-outside-advertise <host:port>',
+      'address advertised to external Kafka clients (default: --kafka-outside-listen)',
+    );
 }
 
 async function serve(io: CliIo, flags: Readonly<Record<string, unknown>>, command: Command): Promise<void> {
@@ -146,7 +151,7 @@ async function serve(io: CliIo, flags: Readonly<Record<string, unknown>>, comman
     const signal = await Promise.race([stopped, failed]);
     log('info', 'stopping', { signal });
     // Skip the leadership transfer on SIGINT. Ctrl-C usually stops the whole cluster, so no broker could take over.
-    if (signal === 'SIGTERM') log('info', 'handed over', { ledStill: await running.drain() });
+    if (signal === 'SIGTERM') log('info', 'leadership transferred', { ledStill: await running.drain() });
   } catch (error) {
     const end = hasServed ? removedText(error) : undefined;
     if (end === undefined) throw error;

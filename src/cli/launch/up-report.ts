@@ -77,7 +77,7 @@ function endedText({ metadata }: UpState, id: string, end: BrokerEnd): string | 
   const member = metadata.brokers.find((broker) => broker.id === id);
   if (member?.alive === true) return `${id} is already running in another process.`;
   if (member !== undefined) return undefined;
-  if (saysNoMember(end)) return `${id} was removed from the cluster; its data folder is not used any more.`;
+  if (saysNoMember(end)) return `${id} was removed from the cluster; its data directory is no longer used.`;
   return `${id} is not a cluster member and did not start: ${end.said ?? end.how}`;
 }
 
@@ -165,10 +165,10 @@ function nextSteps(
  */
 export function lossText(broker: LocalBroker, end: BrokerEnd, running: readonly LocalBroker[]): string {
   const { id, args } = broker;
-  if (saysNoMember(end)) return `${id} was removed from the cluster and has ended.`;
+  if (saysNoMember(end)) return `${id} was removed from the cluster and has exited.`;
   const rest = running.length === 0 ? 'none' : running.map((each) => each.id).join(', ');
   return (
-    `Broker ${id} ended (${end.how}). Local brokers still running: ${rest}.\n` +
+    `Broker ${id} exited (${end.how}). Local brokers still running: ${rest}.\n` +
     'To start it again, run this in another terminal (Ctrl-C in this terminal will not stop it):\n' +
     `  ${programName()} ${args.join(' ')}`
   );

@@ -63,18 +63,7 @@ export async function openFiles(
   const bytesMax = options.ballastBytes ?? 0;
   const segmentBytesMax = options.segmentBytes ?? SEGMENT_BYTES_MAX;
   const preallocateBytes = options.preallocateBytes ?? DEFAULT_PREALLOCATE_BYTES;
-  invariant(
-    fileBytes > FILE_HEADER_BYTES && fileBytes <= FILE_BYTES_MAX,
-    'the journal file size must be within its limits',
-  );
-  invariant(
-    segmentBytesMax > 0 && segmentBytesMax <= SEGMENT_BYTES_MAX,
-    'the segment size must be within its limits',
-  );
-  invariant(
-    preallocateBytes > 0 && preallocateBytes <= fileBytes,
-    'the preallocation step must be within its limits',
-  );
+  checkSizes(fileBytes, segmentBytesMax, preallocateBytes);
   const spares = new SpareFiles(fileSystem, fileBytes);
   const writerOptions = {
     fileSystem,
@@ -123,6 +112,21 @@ export async function openFiles(
     checkpoint?.nextSegment ?? 1,
   );
   return { files, groups: found.groups, end, marker, writerOptions, place, copier, superseded, ballast };
+}
+
+function checkSizes(fileBytes: number, segmentBytesMax: number, preallocateBytes: number): void {
+  invariant(
+    fileBytes > FILE_HEADER_BYTES && fileBytes <= FILE_BYTES_MAX,
+    'the journal file size must be within its limits',
+  );
+  invariant(
+    segmentBytesMax > 0 && segmentBytesMax <= SEGMENT_BYTES_MAX,
+    'the segment size must be within its limits',
+  );
+  invariant(
+    preallocateBytes > 0 && preallocateBytes <= fileBytes,
+    'the preallocation step must be within its limits',
+  );
 }
 
 /**
