@@ -1,4 +1,5 @@
-// Copies the .proto files of others, which ours and users' own builds import, from their packages into third_party/.
+// Copies third-party .proto files from their npm packages into third_party/. Bellwether's .proto files and users'
+// own builds import them.
 import { copyFileSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 

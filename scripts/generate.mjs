@@ -1,5 +1,5 @@
-// Regenerates gen/ from proto/ and third_party/: ts-proto stubs and the raw descriptor set that
-// reflection serves. With --check, generates into a temporary folder and compares.
+// Regenerates gen/ from proto/ and third_party/: the ts-proto stubs and the descriptor set for gRPC reflection.
+// With --check, generates into a temporary directory and fails if the result differs from gen/.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

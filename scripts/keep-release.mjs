@@ -1,8 +1,10 @@
-// Keeps in test/releases/NAME what a release leaves behind, so that every later one is tested against it.
+// Archives a release's build, data directories and command output in test/releases/NAME, so that later releases can
+// be tested for compatibility with it.
 //
 //     npm run release:keep -- [NAME] [CHECKOUT]
 //
-// NAME is that of the commit, unless another is given; CHECKOUT a clone that `npm ci` has built, this one by default.
+// NAME defaults to the abbreviated commit hash. CHECKOUT is a clone that `npm ci` has built, and defaults to the
+// current directory.
 import { execFileSync } from 'node:child_process';
 import {
   copyFileSync,
@@ -26,9 +28,9 @@ const root = resolve(checkout);
 const git = (...args) => execFileSync('git', args, { cwd: root, encoding: 'utf8' }).trim();
 
 if (git('status', '--porcelain') !== '')
-  throw new Error(`${root} differs from its commit: a release is a commit`);
+  throw new Error(`${root} has uncommitted changes; commit them before archiving a release`);
 const release = join('test/releases', given ?? git('rev-parse', '--short=7', 'HEAD'));
-if (existsSync(release)) throw new Error(`${release} is kept already`);
+if (existsSync(release)) throw new Error(`${release} already exists`);
 
 const writeJson = async (name, value) => {
   const { code } = await format(name, JSON.stringify(value), { printWidth: 160 });
@@ -53,4 +55,4 @@ try {
 } finally {
   rmSync(temporary, { recursive: true, force: true });
 }
-console.log(`kept in ${release}`);
+console.log(`archived the release in ${release}`);

@@ -1,4 +1,7 @@
-/** How simulated clients reach brokers: a call takes its time, may be lost with its broker, and has a deadline. */
+/**
+ * Connects simulated clients to brokers. Each request has a network delay and a timeout, and is lost if its broker
+ * dies.
+ */
 
 import type { Broker } from '../src/broker/broker.js';
 import { BellwetherError } from '../src/errors/bellwether-error.js';
@@ -12,25 +15,25 @@ import type { Random } from './random.js';
 import { OUTSIDE, type Owner, type Scheduler } from './scheduler.js';
 import { ClientState } from '../src/service/admission/client-state.js';
 
-/** Mean one-way delay between a client and a broker. */
+/** Mean one-way latency between a client and a broker. */
 const DELAY_MS = 0.4;
-/** How much longer than its own timeout a client waits for a broker's answer. */
+/** Extra time that a client waits for a response after the request timeout. */
 const PATIENCE_MS = 500;
 
-/** A slow clock stretches a deadline. */
+/** Tolerance factor for request timeouts, which allows for a slow broker clock. */
 const CLOCK_SLACK = 1.3;
-/** How long after its deadline a broker may take to say so. */
+/** Maximum time after the request timeout by which a broker must have responded. */
 const ANSWER_MS_MAX = 600;
 
 const CALLER: Caller = { address: 'simulated' };
 
-/** What a broker is to do; it has the time of the call for it. */
+/** A request to run against a broker's service layer. `options` carries the request timeout. */
 export type Serve<T> = (service: Service, caller: Caller, options: CallOptions) => Promise<T>;
 
-/** A call that a broker has taken. */
+/** A request that a broker has received. */
 interface Served {
   readonly process: SimProcess;
-  /** In the broker's own running time. */
+  /** Arrival time, measured in the broker process's running time. */
   readonly sinceMs: number;
   readonly timeoutMs: number;
 }
@@ -40,7 +43,7 @@ export class ClientPort {
   readonly #random: Random;
   readonly #processOf: (id: BrokerId) => SimProcess | undefined;
   readonly #services = new WeakMap<Broker, Service>();
-  /** Calls that a broker has taken and not answered, with the broker's process. */
+  /** Requests that a broker has received but not yet responded to. */
   readonly #served = new Map<object, Served>();
 
   constructor(scheduler: Scheduler, random: Random, processOf: (id: BrokerId) => SimProcess | undefined) {
@@ -49,14 +52,14 @@ export class ClientPort {
     this.#processOf = processOf;
   }
 
-  /** Calls that live brokers have not answered. */
+  /** Number of requests in flight on live brokers. */
   get unanswered(): number {
     let count = 0;
     for (const { process } of this.#served.values()) if (process.state !== 'dead') count += 1;
     return count;
   }
 
-  /** I19: a broker that runs answers each call within the time that it was given. */
+  /** Checks that running brokers respond to every request within its timeout (I19). */
   checkAnswers(): void {
     for (const [token, { process, sinceMs, timeoutMs }] of this.#served) {
       if (!process.isUp) {
@@ -65,7 +68,12 @@ export class ClientPort {
       }
       const ms = process.activeMs - sinceMs;
       const facts = { broker: process.id, ms, timeoutMs };
-      holds(ms <= timeoutMs * CLOCK_SLACK + ANSWER_MS_MAX, 'I19', 'a call is answered in its time', facts);
+      holds(
+        ms <= timeoutMs * CLOCK_SLACK + ANSWER_MS_MAX,
+        'I19',
+        'a broker must respond to a request within its timeout',
+        facts,
+      );
     }
   }
 
@@ -79,13 +87,13 @@ export class ClientPort {
     });
   }
 
-  /** Tells whether the process that runs at a broker now is still there, as a connection to it does. */
+  /** Models a connection. The returned function reports whether the broker's current process is still up. */
   connect(to: BrokerId): () => boolean {
     const process = this.#processOf(to);
     return () => process?.isUp === true;
   }
 
-  /** A stream to a broker, not opened yet; undefined where none runs. */
+  /** Creates an unopened stream to a broker, or returns undefined if the broker is not running. */
   stream(to: BrokerId): ClientStream | undefined {
     const process = this.#processOf(to);
     const broker = process?.broker;
@@ -108,7 +116,7 @@ export class ClientPort {
     return DELAY_MS * (0.5 + this.#random.exponential(0.5));
   }
 
-  /** Has a broker do something and brings the result back. Rejects with a BellwetherError. */
+  /** Sends a request to a broker and resolves with the response. Rejects with a `BellwetherError`. */
   call<T>(to: BrokerId, timeoutMs: number, serve: Serve<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const wire = (run: () => void, owner: Owner = OUTSIDE): void => {
@@ -121,7 +129,7 @@ export class ClientPort {
       }
       const { broker } = process;
       const cancel = this.#scheduler.after(timeoutMs + PATIENCE_MS, OUTSIDE, () =>
-        reject(new BellwetherError('REQUEST_TIMEOUT', `${to} has not answered`)),
+        reject(new BellwetherError('REQUEST_TIMEOUT', `request to ${to} timed out`)),
       );
       const token = {};
       const answer = (settle: () => void): void => {

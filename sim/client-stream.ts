@@ -1,14 +1,14 @@
-/** A stream that a client has opened to a broker: in order both ways, and gone with either end. */
+/** A bidirectional stream from a client to a broker. It preserves order and closes when either side goes away. */
 
 import type { Caller } from '../src/service/call/operation.js';
 import type { Service } from '../src/service/service.js';
 import type { SimProcess } from './process.js';
 import { OUTSIDE, type Owner, type Scheduler } from './scheduler.js';
 
-/** Brings something to the client. */
+/** Delivers a message to the client by running `run` after the network delay. */
 export type Tell = (run: () => void) => void;
 
-/** What the broker does with a new stream. Resolves with what is to be called there once the client is gone. */
+/** Broker-side handler for a new stream. Resolves with a callback to invoke when the client disconnects. */
 export type ServeStream = (service: Service, caller: Caller, tell: Tell) => Promise<() => void>;
 
 export class ClientStream {
@@ -18,7 +18,7 @@ export class ClientStream {
   readonly #serve: (serve: ServeStream, tell: Tell) => Promise<() => void>;
   #lastMs = 0;
   #isClosed = false;
-  /** To be called at the broker. */
+  /** Broker-side callback to invoke when the client disconnects. */
   #lost: () => void = () => undefined;
 
   constructor(
@@ -33,12 +33,12 @@ export class ClientStream {
     this.#serve = serve;
   }
 
-  /** False once the broker is gone, or the client has closed it. */
+  /** Whether the broker is up and the client has not closed the stream. */
   get isUp(): boolean {
     return !this.#isClosed && this.#process.isUp;
   }
 
-  /** @param refused Told of the error with which the broker did not take the stream. */
+  /** @param onRejected Called with the error if the broker rejects the stream. */
   open(serve: ServeStream, refused: (error: unknown) => void): void {
     const tell: Tell = (run) => {
       this.#send(OUTSIDE, () => {

@@ -1,4 +1,7 @@
-/** Concurrent clients of a simulated cluster: they produce unique values, consume, commit, and move leaders. */
+/**
+ * The main client workload. Concurrent clients produce unique values, consume, commit offsets and request
+ * failovers.
+ */
 
 import type { FetchRequest } from '../src/service/records/records.js';
 import { LIMITS } from '../src/broker/base/limits.js';
@@ -16,10 +19,10 @@ import { TopicChurn } from './topic-churn.js';
 
 const COMMIT_TIMEOUT_MS = 1_000;
 const FETCH_WAIT_MS = 200;
-/** Clients that ask for the ends of partitions, and their mean pause. */
+/** Number of clients that poll partition end offsets, and the mean interval between their requests. */
 const READERS = 3;
 const READ_PAUSE_MS = 30;
-/** One in this many producers is not idempotent. */
+/** One in this many producers is non-idempotent. */
 const PRODUCERS_TO_PLAIN_ONE = 3;
 const POLL_BYTES = 16_384;
 const READ_BYTES = 1_000_000;
@@ -28,19 +31,21 @@ export interface ClientOptions {
   readonly producers: number;
   readonly consumers: number;
   readonly partitions: number;
-  /** Mean pause between two operations of one client. */
+  /** Mean interval between the operations of one client. */
   readonly pauseMs: number;
-  /** Mean pause between two PartitionFailover calls; Infinity for none. */
+  /** Mean interval between PartitionFailover requests. Infinity disables them. */
   readonly failoverPauseMs: number;
-  /** Mean pause between two creations, deletions of topics, or writes to them; Infinity for none. */
+  /**
+   * Mean interval between requests that create, delete or produce to short-lived topics. Infinity disables them.
+   */
   readonly topicPauseMs: number;
-  /** Largest padding of a record's value. */
+  /** Maximum number of padding bytes in a record value. */
   readonly paddingBytesMax: number;
 }
 
 export class Clients {
   readonly history: Operation[] = [];
-  /** Calls of PartitionFailover that moved a leader. */
+  /** Number of PartitionFailover requests that changed the leader. */
   moves = 0;
   readonly #options: ClientOptions;
   readonly #port: ClientPort;
@@ -95,7 +100,7 @@ export class Clients {
     await this.#port.sleep(this.#random.exponential(meanMs));
   }
 
-  /** Asks any broker for the end of any partition: now and then one that led a moment ago. */
+  /** Repeatedly requests the end offset of a random partition from a random broker, which may be a stale leader. */
   async #readLoop(): Promise<void> {
     while (!this.#stopped) {
       await this.#pause(READ_PAUSE_MS);
@@ -113,7 +118,7 @@ export class Clients {
     }
   }
 
-  /** As `Producers.send`. */
+  /** Produces one batch. See `Producers.send`. */
   send(process: number, partition: number, brokers = this.#brokers): Promise<boolean> {
     return this.#producers.send(process, partition, brokers);
   }
@@ -130,12 +135,12 @@ export class Clients {
     }
   }
 
-  /** The committed offset of a partition, as any broker tells it; undefined when it does not answer. */
+  /** Fetches a partition's committed offset through a broker. Resolves with undefined if the request fails. */
   committedOffset(via: BrokerId, partition: number): Promise<{ offset: number | undefined } | undefined> {
     return this.#reader.committed(via, partition);
   }
 
-  /** Reads on from an offset. Resolves with where to go on. */
+  /** Fetches records starting at `from`, and resolves with the next offset to fetch. */
   async poll(process: number, partition: number, from: number): Promise<number> {
     const allowFollower = this.#random.chance(0.3);
     const waitMs = FETCH_WAIT_MS;
@@ -151,14 +156,14 @@ export class Clients {
     }
   }
 
-  /** The next poll of the process may begin anywhere. */
+  /** Records an assignment in the history, which allows the client's next poll to start at any offset. */
   assign(process: number, partition: number): void {
     const atMs = this.#port.nowMs;
     const key = String(partition);
     this.history.push({ kind: 'assign', process, key, invokedAtMs: atMs, completedAtMs: atMs });
   }
 
-  /** Where a partition begins, when an error says that an offset is not in it. */
+  /** Returns the log start offset from an OFFSET_OUT_OF_RANGE error, or undefined for other errors. */
   startOf(partition: number, error: BellwetherError): number | undefined {
     if (error.reason !== 'OFFSET_OUT_OF_RANGE') return undefined;
     const start = Number(error.metadata['log_start_offset']);
@@ -166,7 +171,9 @@ export class Clients {
     return start;
   }
 
-  /** What clients saw, without acknowledged records that are deleted and that nobody has read. */
+  /**
+   * The client history, excluding acknowledged records that may have been deleted before any consumer read them.
+   */
   get livingHistory(): Operation[] {
     const read = new Set<number>();
     for (const operation of this.history) {
@@ -178,7 +185,7 @@ export class Clients {
     });
   }
 
-  /** What one replica serves from an offset on. Rejects with a BellwetherError. */
+  /** Fetches records from one replica, starting at `from`. Rejects with a `BellwetherError`. */
   readOn(process: number, partition: number, via: BrokerId, from: number): Promise<ReadRecord[]> {
     const request = { topic: TOPIC, partition, offset: from, waitMs: 0, allowFollower: true };
     return this.#fetch(process, via, { ...request, bytesMax: READ_BYTES });
@@ -210,7 +217,7 @@ export class Clients {
     return records;
   }
 
-  /** A call that is sent once more where the hint points. */
+  /** Sends a request. If it fails with a leader hint, retries it once on that leader. */
   async #withHint<T>(to: BrokerId, timeoutMs: number, serve: Serve<T>): Promise<T> {
     try {
       return await this.#port.call(to, timeoutMs, serve);

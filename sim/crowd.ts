@@ -1,6 +1,6 @@
 /**
- * Very many consumer groups that commit in one partition: its state outgrows a chunk of a snapshot and a file of the
- * journal, and every replica must have all of it in the end.
+ * A workload in which thousands of consumer groups commit offsets for one partition. The partition's state grows
+ * larger than a snapshot chunk and a journal file, and every replica must have all of it at the end of the run.
  */
 
 import { BellwetherError } from '../src/errors/bellwether-error.js';
@@ -12,7 +12,7 @@ import type { Random } from './random.js';
 
 export const CROWD_TOPIC = 'crowd';
 const GROUPS = 3_000;
-/** Clients that commit at a time, each for one group after the other. */
+/** Number of concurrent clients. Each commits for one consumer group at a time. */
 const CLIENTS = 40;
 const NAME_CHARACTERS = 200;
 const TIMEOUT_MS = 1_000;
@@ -23,7 +23,7 @@ export class Crowd {
   readonly #random: Random;
   readonly #brokers: readonly BrokerId[];
   readonly #onDefect: (error: unknown) => void;
-  /** Groups whose commit was acknowledged, each with its offset. */
+  /** Acknowledged committed offsets, by consumer group. */
   readonly #acknowledged = new Map<string, number>();
   #next = 0;
   #isStopped = false;
@@ -40,7 +40,7 @@ export class Crowd {
     this.#onDefect = onDefect;
   }
 
-  /** Groups whose commit was acknowledged. */
+  /** Number of consumer groups whose commit was acknowledged. */
   get size(): number {
     return this.#acknowledged.size;
   }
@@ -91,12 +91,17 @@ export class Crowd {
     }
   }
 
-  /** I1 at the end, of a replica at rest. */
+  /** Checks at the end of a run that a replica has every acknowledged committed offset (I1). */
   check(broker: BrokerId, log: PartitionLog): void {
     for (const [group, offset] of this.#acknowledged) {
       const found = log.committedOffset(group)?.offset;
       const facts = { broker, offset, found, groups: this.size };
-      holds(found === offset, 'I1', 'no committed offset of very many groups is lost', facts);
+      holds(
+        found === offset,
+        'I1',
+        'a committed offset must not be lost when a partition has many consumer groups',
+        facts,
+      );
     }
   }
 }

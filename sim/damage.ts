@@ -1,9 +1,9 @@
 /**
- * Damage at rest to the disk of a machine that is off (B3, B4). Each kind is one that a broker must
- * notice, or one that it must mend.
+ * Corrupts the disk of a powered-off machine (B3, B4). The broker must either repair the corruption or detect it
+ * and fail to start.
  *
- * Left out is what nobody can tell from a crash: damage to, or loss of, what was synced last and is not marked
- * yet (storage/end-mark.ts) looks like a write that was torn.
+ * Data synced after the last end mark (storage/format/end-mark.ts) is never corrupted or removed, because recovery
+ * cannot distinguish that from a torn write.
  */
 
 import { frameSeed } from '../src/storage/format/frame-seeds.js';
@@ -19,33 +19,33 @@ import { decodeEndMark, type EndMark, endMarkPath } from '../src/storage/format/
 import { JOURNAL, type SimDisk } from './disk.js';
 import type { Random } from './random.js';
 
-/** Bytes of a journal file's header that its checksum covers. */
+/** Number of bytes in a journal file header that its checksum covers. */
 const COVERED_HEADER_BYTES = 68;
 const IDENTITY = 'data/broker.json';
 const CHECKPOINT = checkpointPath(JOURNAL);
 const MARK = endMarkPath(JOURNAL);
 const SEGMENTS = 'data/segments/';
-/** The magic number, and the size and the checksum of the head. */
+/** Size of the checkpoint file's prefix: the magic number, the header size and the header checksum. */
 const CHECKPOINT_HEAD_START = 16;
 
 export interface Damage {
   readonly what: string;
-  /** The broker must refuse to start; else it must mend the damage. */
+  /** Whether the broker must fail to start. If false, the broker must repair the corruption. */
   readonly isFatal: boolean;
 }
 
-/** Sequence of the journal file from which recovery goes on. */
+/** Returns the sequence number of the first journal file that recovery reads. */
 function firstNeeded(disk: SimDisk): number {
   const head = disk.synced(CHECKPOINT)?.subarray(CHECKPOINT_HEAD_START);
   if (head === undefined) return 1;
   return Number(/"sequence":(\d+)/.exec(Buffer.from(head).toString('latin1'))?.[1]);
 }
 
-/** Undefined when the disk holds nothing worth damaging. */
+/** Applies a random kind of corruption. Returns undefined if the disk has no suitable data for the chosen kind. */
 export function damage(disk: SimDisk, random: Random): Damage | undefined {
   const { sequence, at } = disk.image.lastBatch;
   if (sequence === 0 || at <= FILE_HEADER_BYTES) return undefined;
-  // Those before are gone, or about to be: nobody reads them.
+  // Skip earlier journal files, which recovery never reads and which may already be deleted.
   const first = firstNeeded(disk);
   const file = first + random.below(sequence - first + 1);
   const path = journalPath(JOURNAL, file);
@@ -54,62 +54,65 @@ export function damage(disk: SimDisk, random: Random): Damage | undefined {
   switch (random.below(9)) {
     case 0:
       flip(disk, path, random.below(COVERED_HEADER_BYTES), random);
-      return { what: `a bit of the header of ${path}`, isFatal: true };
+      return { what: `bit flipped in the header of ${path}`, isFatal: true };
     case 1: {
       if (isLast && mark === undefined) return undefined;
       const size = random.below(isLast ? (mark?.sizeBytes ?? 0) : endOfFrames(disk, path));
       disk.damage(path, (bytes) => bytes.slice(0, size));
-      return { what: `${path} cut at byte ${String(size)}`, isFatal: true };
+      return { what: `${path} truncated at byte ${String(size)}`, isFatal: true };
     }
     case 2:
       if (isLast && mark === undefined) return undefined;
       disk.lose(path);
-      return { what: `${path} lost`, isFatal: true };
+      return { what: `${path} deleted`, isFatal: true };
     case 3:
       if (random.chance(0.5)) disk.lose(IDENTITY);
       else disk.damage(IDENTITY, (bytes) => bytes.slice(0, random.below(bytes.length - 2)));
-      return { what: `${IDENTITY} cut or lost`, isFatal: true };
+      return { what: `${IDENTITY} truncated or deleted`, isFatal: true };
     case 4: {
       const size = disk.synced(path)?.length ?? 0;
       const last = framesOf(disk, path).at(-1);
       const end = last === undefined ? FILE_HEADER_BYTES : last.at + frameBytes(last.payloadBytes);
       if (size <= end) return undefined;
       flip(disk, path, end + random.below(size - end), random);
-      return { what: 'a bit behind the last frame', isFatal: false };
+      return { what: 'bit flipped after the last frame', isFatal: false };
     }
     case 5: {
       const size = disk.synced(CHECKPOINT)?.length ?? 0;
       if (size === 0) return undefined;
       flip(disk, CHECKPOINT, random.below(size), random);
-      return { what: `a bit of ${CHECKPOINT}`, isFatal: true };
+      return { what: `bit flipped in ${CHECKPOINT}`, isFatal: true };
     }
     case 6: {
-      // With its newest files gone, or the end of the newest: what is left is a journal of some time before.
+      // Remove the tail of the journal at a frame boundary, so that the rest looks like a valid earlier journal.
       if (mark === undefined) return undefined;
       for (let gone = file + 1; gone <= sequence; gone++) disk.lose(journalPath(JOURNAL, gone));
       const frames = framesOf(disk, path);
       const size = frames[random.below(frames.length)]?.at ?? FILE_HEADER_BYTES;
       disk.damage(path, (bytes) => bytes.slice(0, size));
-      return { what: `all of the journal behind byte ${String(size)} of ${path} lost`, isFatal: true };
+      return { what: `journal truncated at byte ${String(size)} of ${path}`, isFatal: true };
     }
     case 7: {
       const size = disk.synced(MARK)?.length ?? 0;
       if (size === 0) return undefined;
       flip(disk, MARK, random.below(size), random);
-      return { what: `a bit of ${MARK}`, isFatal: false };
+      return { what: `bit flipped in ${MARK}`, isFatal: false };
     }
     default: {
       const position = pickCovered(disk, path, isLast ? Math.max(at, mark?.end ?? 0) : Infinity, random);
       if (position === undefined) return undefined;
       flip(disk, path, position, random);
-      return { what: `a bit of ${path} at byte ${String(position)}`, isFatal: true };
+      return { what: `bit flipped in ${path} at byte ${String(position)}`, isFatal: true };
     }
   }
 }
 
-/** Flips a bit of a segment, which the broker must mend. @returns Which; undefined while there is none. */
+/**
+ * Flips a bit in a random segment, which the broker must repair.
+ * @returns A description of the corruption, or undefined if the disk has no segments.
+ */
 export function damageSegment(disk: SimDisk, random: Random): string | undefined {
-  // That of group 0 is read before the broker hears anybody who could help.
+  // Skip the metadata group, whose segments are read at startup before the broker can reach a peer to repair them.
   const segments = disk
     .syncedUnder(SEGMENTS)
     .filter((path) => !path.startsWith(`${SEGMENTS}0/`) && (disk.synced(path)?.length ?? 0) > 0);
@@ -117,10 +120,10 @@ export function damageSegment(disk: SimDisk, random: Random): string | undefined
   const path = random.pick(segments);
   const position = random.below(disk.synced(path)?.length ?? 0);
   flip(disk, path, position, random);
-  return `a bit of ${path} at byte ${String(position)}`;
+  return `bit flipped in ${path} at byte ${String(position)}`;
 }
 
-/** What the disk says of its newest journal file; undefined while it says nothing. */
+/** Returns the end mark of a journal file, or undefined if the mark is missing or refers to another file. */
 function markOf(disk: SimDisk, sequence: number): EndMark | undefined {
   const marks = disk.synced(MARK);
   const file = disk.synced(journalPath(JOURNAL, sequence));
@@ -163,7 +166,7 @@ function endOfFrames(disk: SimDisk, path: string): number {
   return last === undefined ? FILE_HEADER_BYTES : last.at + FRAME_HEADER_BYTES;
 }
 
-/** A byte that a checksum covers, in a frame before `end`. */
+/** Returns the position of a random checksummed byte in a frame that starts before `end`. */
 function pickCovered(disk: SimDisk, path: string, end: number, random: Random): number | undefined {
   const frames = framesOf(disk, path).filter(({ at }) => at < end);
   const frame = frames[random.below(frames.length)];

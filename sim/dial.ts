@@ -1,4 +1,4 @@
-/** Keeps one stream to one peer open: dials, and dials again after a pause (as rpc/peer-stream.ts). */
+/** Maintains one stream to one peer and reconnects with backoff. Models rpc/peers/peer-stream.ts. */
 
 import { BellwetherError } from '../src/errors/bellwether-error.js';
 import type { BrokerId } from '../src/raft/types.js';
@@ -15,18 +15,20 @@ const REDIAL_FACTOR = 1.6;
 const DIAL_TIMEOUT_MS = 1_000;
 
 export class Dial {
-  /** The open stream. */
+  /** The open stream, or undefined while disconnected. */
   stream: Stream | undefined;
   readonly #kind: StreamKind;
   readonly #peer: BrokerId;
   readonly #self: Endpoint;
   readonly #network: Wires;
   #phase: 'dialling' | 'open' | 'waiting' | 'closed' = 'waiting';
-  /** Counts the attempts; what comes of an earlier one is void. */
+  /** Number of the current connection attempt. Results of earlier attempts are ignored. */
   #attempt = 0;
   #redialMs = REDIAL_MS_MIN;
   #cancelTimer: () => void = () => undefined;
-  /** Ends the grace of a stream that broke and may stand again; undefined while there is none. */
+  /**
+   * Cancels the grace period in which a broken stream may reconnect unreported. Undefined outside a grace period.
+   */
   #endGrace: (() => void) | undefined;
   #graceMs = -Infinity;
 
@@ -41,7 +43,7 @@ export class Dial {
     this.#dial();
   }
 
-  /** Tries at once instead of at the end of the pause. */
+  /** Skips the remaining backoff and reconnects immediately. */
   kick(): void {
     if (this.#phase === 'waiting') this.#dial();
   }
@@ -54,7 +56,10 @@ export class Dial {
     this.stream = undefined;
   }
 
-  /** The open stream broke: it is lost once the peer refuses another one, or is silent. */
+  /**
+   * Handles a broken stream. The loss is reported if reconnecting fails or exceeds the grace period, or immediately
+   * if the stream also broke recently.
+   */
   lost(): void {
     if (this.#phase !== 'open') return;
     this.stream = undefined;
@@ -108,7 +113,7 @@ export class Dial {
     scheduler.after(this.#network.transitMs(self, this.#peer), OUTSIDE, () => this.#arrive(attempt));
   }
 
-  /** The attempt has reached the peer. */
+  /** Handles the arrival of a connection attempt at the peer. */
   #arrive(attempt: number): void {
     const network = this.#network;
     const self = this.#self.process.id;
@@ -159,7 +164,7 @@ export class Dial {
       events.admit(far.identity);
     } catch (error) {
       if (!(error instanceof BellwetherError)) throw error;
-      // Another broker behind the peer's address is as good as no peer; the peer itself may be there later.
+      // A different broker at the peer's address counts as a failed attempt. The expected peer may return later.
       stream.end(this.#self, true);
       this.#failed();
       return;

@@ -1,14 +1,17 @@
-/** The content of one simulated file: what is synced, what is visible, and what a crash leaves of the rest. */
+/**
+ * Models the contents of one file: the synced bytes, the visible bytes, and the unsynced changes that survive a
+ * crash.
+ */
 
 import type { Random } from './random.js';
 
 export interface Change {
   readonly position: number;
-  /** Undefined for a change of size to `position`. */
+  /** Bytes to write. Undefined means that the file is resized to `position`. */
   readonly bytes: Uint8Array | undefined;
 }
 
-/** Bytes that grow in place. */
+/** A growable byte buffer. */
 class Content {
   #buffer = new Uint8Array(0);
   size = 0;
@@ -46,11 +49,13 @@ export class Inode {
   readonly durable = new Content();
   readonly visible = new Content();
   unsynced: Change[] = [];
-  /** Reported as synced, but not durable: only a disk that lies has any. */
+  /** Changes reported as synced that are not yet durable. Only an injected disk bug uses them. */
   owed: readonly Change[] = [];
 }
 
-/** Which parts of an unsynced change are on the disk after a crash: all, none, a start, or some pieces. */
+/**
+ * Randomly selects the parts of an unsynced change that survive a crash: all, none, a prefix or scattered pieces.
+ */
 export function surviving(change: Change, random: Random): Change[] {
   const { position, bytes } = change;
   const fate = random.below(4);
@@ -59,7 +64,7 @@ export function surviving(change: Change, random: Random): Change[] {
   if (fate === 2) return [{ position, bytes: bytes.subarray(0, random.below(bytes.length + 1)) }];
   const pieces: Change[] = [];
   const pieceBytes = random.pick([1, 7, 64, 512]);
-  // Beyond some pieces a finer mix tells nothing new.
+  // Use at most 256 pieces, because finer fragmentation adds no test coverage.
   const step = Math.max(pieceBytes, Math.ceil(bytes.length / 256));
   for (let at = 0; at < bytes.length; at += step) {
     if (random.chance(0.5)) pieces.push({ position: position + at, bytes: bytes.subarray(at, at + step) });

@@ -1,9 +1,10 @@
 /**
- * A disk that forgets what was not synced: the simulator's file-system port.
+ * A simulated disk that implements the `FileSystem` port and can lose unsynced data.
  *
- * Writes are visible at once and durable after a sync; names are durable after a sync of their folder. A
- * machine crash keeps any part of the rest, torn inside a write too. A failing sync does as Linux does:
- * the error is reported once, and what it covered counts as clean from then on (fsyncgate).
+ * Writes are visible immediately and durable after an fsync. Directory entries are durable after an fsync of their
+ * directory. A machine crash preserves an arbitrary subset of the unsynced data, including torn writes. A failed
+ * fsync behaves as on Linux: the error is reported once, and the affected pages are then treated as clean
+ * (fsyncgate).
  */
 
 import {
@@ -17,26 +18,26 @@ import { DurableImage } from './durable-image.js';
 import type { Random } from './random.js';
 import type { Owner, Scheduler } from './scheduler.js';
 
-/** Where a broker keeps its journal (storage/data-directory.ts). */
+/** Path of the broker's journal directory (see storage/data-directory.ts). */
 export const JOURNAL = 'data/journal';
 
-/** How the disk behaves; the fault injector turns these. */
+/** Disk behaviour that the fault injector controls. */
 export interface DiskManners {
-  /** Mean duration of a sync, exponentially distributed above a fifth of it. */
+  /** Mean fsync latency. One fifth of it is constant, and the rest is exponentially distributed. */
   syncMs: number;
-  /** No sync ends before this time. */
+  /** Time before which no fsync completes. */
   stalledUntilMs: number;
-  /** Until then nothing can be written: ENOSPC. */
+  /** Time until which writes fail with ENOSPC. */
   fullUntilMs: number;
-  /** The next sync, or write, fails once with this errno. */
+  /** Error code with which the next fsync or the next write fails, once. */
   failSync: string | undefined;
   failWrite: string | undefined;
 }
 
-/** A injected lie of the disk, for tests that prove that the checkers see. */
+/** An injected bug in which the disk misreports an fsync. Used to verify that the checkers detect data loss. */
 export type DiskLie = 'syncIsInstantAndEmpty' | 'syncErrorIsSwallowed' | 'lastSyncIsLost';
 
-/** Of every disk, as far as brokers can tell. */
+/** Free space that a disk reports unless it is full. */
 const SIZE_BYTES = 2 ** 40;
 
 export class SimDisk {
@@ -47,14 +48,14 @@ export class SimDisk {
     failSync: undefined,
     failWrite: undefined,
   };
-  /** What is synced of the broker's journal, kept up to date with every sync. */
+  /** Decoded view of the synced journal, updated after every fsync. */
   image: DurableImage;
-  /** Undefined for an honest disk. */
+  /** Injected disk bug, or undefined if the disk reports fsyncs correctly. */
   lie: DiskLie | undefined;
   readonly #scheduler: Scheduler;
-  /** When the syncs that are under way began. */
+  /** Start times of the pending fsyncs. */
   readonly #syncsSinceMs: number[] = [];
-  /** Ends the syncs that are under way. */
+  /** Callbacks that complete the pending fsyncs immediately. */
   readonly #release = new Set<() => void>();
   readonly #random: Random;
   readonly #directories = new Set<string>();
@@ -67,7 +68,7 @@ export class SimDisk {
     this.image = new DurableImage((path) => this.synced(path), JOURNAL);
   }
 
-  /** The disk behaves from now on, and answers what it has not answered. */
+  /** Clears all disk faults and completes the pending fsyncs. */
   recover(): void {
     Object.assign(this.manners, { syncMs: 0.5, stalledUntilMs: 0, fullUntilMs: 0 });
     Object.assign(this.manners, { failSync: undefined, failWrite: undefined });
@@ -75,27 +76,27 @@ export class SimDisk {
     this.#release.clear();
   }
 
-  /** When the oldest sync was asked for that has not been answered; undefined for none. */
+  /** Start time of the oldest pending fsync, or undefined if none is pending. */
   get syncPendingSinceMs(): number | undefined {
     return this.#syncsSinceMs[0];
   }
 
-  /** The synced bytes under a synced name; undefined for none. */
+  /** Returns the synced contents of a file, or undefined if it has no synced directory entry. */
   synced(path: string): Uint8Array | undefined {
     return this.#durableNames.get(path)?.durable.view();
   }
 
-  /** Paths of the synced files in the folders below `start`. */
+  /** Returns the paths of the synced files under the directory `start`. */
   syncedUnder(start: string): string[] {
     return [...this.#durableNames.keys()].filter((path) => path.startsWith(start)).sort();
   }
 
-  /** Reads the journal again from its start: a crash may have kept more than was synced. */
+  /** Decodes the last journal file again, because unsynced data may have survived a crash. */
   reread(): void {
     this.image = this.image.reread();
   }
 
-  /** Changes what lies on a disk that nobody uses; `act` gets the bytes and says what is left of them. */
+  /** Corrupts a file on an unmounted disk. `act` receives the contents and returns their replacement. */
   damage(path: string, act: (bytes: Uint8Array) => Uint8Array): void {
     const inode = this.#durableNames.get(path);
     if (inode === undefined) return;
@@ -106,13 +107,13 @@ export class SimDisk {
     }
   }
 
-  /** A file is gone from a disk that nobody uses. */
+  /** Deletes a file from an unmounted disk. */
   lose(path: string): void {
     this.#durableNames.delete(path);
     this.#names.delete(path);
   }
 
-  /** The disk as one process sees it: what it waits for never comes once it is dead. */
+  /** Returns the file system for one process. Its pending operations never complete after the process dies. */
   mount(owner: Owner): FileSystem {
     this.#syncsSinceMs.length = 0;
     this.#release.clear();
@@ -158,7 +159,7 @@ export class SimDisk {
     return fileSystem;
   }
 
-  /** The machine dies: of what was not synced, any part is left. */
+  /** Simulates a power failure, in which a random subset of the unsynced changes survives. */
   crash(): void {
     this.#syncsSinceMs.length = 0;
     const random = this.#random;
@@ -229,7 +230,7 @@ export class SimDisk {
     inode.visible.apply(change);
   }
 
-  /** There is room for half of it. */
+  /** Writes the first half of a change, to simulate a partial write to a full disk. */
   #cutShort(inode: Inode, { position, bytes }: Change): void {
     if (bytes === undefined) return;
     const half = { position, bytes: bytes.subarray(0, bytes.length >> 1) };

@@ -1,24 +1,27 @@
-/** A broker of the simulated cluster is told to stop, as by SIGTERM: it hands over first, and then ends. */
+/** Simulates a controlled shutdown on SIGTERM, in which a broker transfers its leaderships and then exits. */
 
 import type { Machine } from './machine.js';
 import type { World } from './world.js';
 import { DRAIN_MS_MAX } from '../src/broker/leadership/drain.js';
 
 /**
- * Tells the machine's broker to stop; `ended` runs once it has. What kills it meanwhile cuts that off.
+ * Starts a controlled shutdown of the machine's broker, and calls `onExit` after the broker exits. If the process
+ * is killed or fails first, `onExit` is not called.
  *
- * @returns False when there is none that runs, or it is about to stop already.
+ * @returns False if the broker is not running or is already shutting down.
  */
 export function drain(world: World, machine: Machine, ended: () => void): boolean {
   const { process, id } = machine;
   const handOver = process?.broker?.drain;
   if (process?.state !== 'running' || process.failure !== undefined) return false;
   if (handOver === undefined || handOver.hasBegun) return false;
-  world.trace.line(() => `FAULT ${id} is told to stop`);
+  world.trace.line(() => `FAULT ${id} starts a controlled shutdown`);
   handOver.run(DRAIN_MS_MAX).then(
     (kept) => {
       if (machine.process !== process || process.failure !== undefined) return;
-      world.trace.line(() => `FAULT ${id} stops, and leads ${kept.length === 0 ? 'nothing' : kept.join()}`);
+      world.trace.line(
+        () => `FAULT ${id} exits; groups still led: ${kept.length === 0 ? 'none' : kept.join()}`,
+      );
       world.kill(machine, false);
       ended();
     },

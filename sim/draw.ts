@@ -1,4 +1,7 @@
-/** What the seed of a run draws: the cluster, its load, and which faults are on and how hard. */
+/**
+ * Derives a run's configuration from its seed: the cluster, the workload, and the enabled faults and their
+ * intensity.
+ */
 
 import type { ClientOptions } from './clients.js';
 import { FAULTS, type FaultPlan } from './faults.js';
@@ -6,11 +9,14 @@ import type { Random } from './random.js';
 import type { WorldOptions } from './world.js';
 
 const PARTITIONS = 8;
-/** In one of eight runs: elections in bulk, and many groups on one journal. In one of forty there are very many. */
+/**
+ * Larger partition counts, which cause mass elections and put many Raft groups in one journal. One run in eight
+ * uses one of them, and one run in forty uses the largest.
+ */
 const PARTITIONS_MANY = 60;
 const PARTITIONS_MOST = 200;
 
-/** How often group 0 takes a snapshot: undefined as in production. */
+/** Snapshot intervals for the metadata group. Undefined selects the production default. */
 const SPACINGS = [
   { keptEntries: 2, intervalEntries: 8, intervalBytes: 1_000_000 },
   { keptEntries: 16, intervalEntries: 64, intervalBytes: 1_000 },
@@ -19,45 +25,45 @@ const SPACINGS = [
 ];
 
 /**
- * Leaders go back to the preferred brokers while it burns too: a move that is cut off is a fault like others.
- * Undefined as in production, where nothing goes back before a minute is over.
+ * Leader balancing settings. Short cool-downs cause leadership transfers during the fault phase, where faults can
+ * interrupt them. Undefined selects the production default, a cool-down of one minute.
  */
 const BALANCES = [{ on: true, coolDownMs: 1_000 }, { on: true, coolDownMs: 200 }, undefined];
 
-/** The runs in which brokers are told to stop, and do so in order: two of seven, beside what else is on. */
+/** Seeds that enable controlled shutdowns in addition to their other faults: two in seven. */
 const DEPARTURES = { of: 7, remainders: [3, 6] };
 
 /**
- * The runs in which segments are damaged, beside what else is on. None has brokers of two releases: the first one cannot
- * be asked for what is damaged.
+ * Seeds that enable segment corruption in addition to their other faults. They never mix releases, because the
+ * first release cannot serve repair requests.
  */
 const SEGMENT_ROT = { of: 12, remainder: 5 };
 
-/** Every third run begins with brokers of two releases, and each restart may change the release of one. */
+/** Seeds that run brokers of two releases: one in three. Each restart may change a broker's release. */
 const MIXED_RELEASES = { of: 3, remainder: 1 };
 
-/** The runs in which members of consumer groups share the topic out, beside what else is on. */
+/** Seeds that add the consumer group workload: five in eleven. */
 const GROUPS = { of: 11, below: 5 };
 
 export function drawsGroups(seed: number): boolean {
   return seed % GROUPS.of < GROUPS.below;
 }
 
-/** The runs with a compacted topic. */
+/** Seeds that add a compacted topic: one in four. */
 const KEYED = { of: 4, remainder: 1 };
 
 export function drawsKeyed(seed: number): boolean {
   return seed % KEYED.of === KEYED.remainder;
 }
 
-/** The runs in which thousands of consumer groups commit in one partition. */
+/** Seeds in which thousands of consumer groups commit offsets for one partition: one in thirteen. */
 const CROWD = { of: 13, remainder: 6 };
 
 export function drawsCrowd(seed: number): boolean {
   return seed % CROWD.of === CROWD.remainder;
 }
 
-/** @param calm Nobody moves leaders. */
+/** @param calm Whether to use the default leader balancing cool-down, so that no leader moves during the run. */
 export function drawSettings(seed: number, calm: boolean): Omit<WorldOptions, 'seed' | 'bug' | 'print'> {
   return {
     brokers: seed % 5 === 4 ? 5 : 3,
@@ -73,7 +79,7 @@ function drawPartitions(seed: number): number {
   return seed % 8 === 7 ? PARTITIONS_MANY : PARTITIONS;
 }
 
-/** @param calm Nobody moves leaders, or makes and deletes topics. */
+/** @param calm Whether to disable failover requests and the creation and deletion of topics. */
 export function drawLoad(random: Random, partitions: number, calm: boolean): ClientOptions {
   return {
     producers: 2 + random.below(5),
@@ -86,7 +92,10 @@ export function drawLoad(random: Random, partitions: number, calm: boolean): Cli
   };
 }
 
-/** Each fault is on in about a third of the runs: bugs hide where all are on at once (swarm testing). */
+/**
+ * Enables a random subset of the faults (swarm testing), because enabling all faults together can hide bugs. On
+ * average, each fault is enabled in about a quarter of the runs.
+ */
 export function drawPlan(random: Random, seed: number): FaultPlan {
   const share = random.pick([0, 0.15, 0.3, 0.6]);
   const departs = DEPARTURES.remainders.includes(seed % DEPARTURES.of);

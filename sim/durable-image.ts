@@ -1,6 +1,6 @@
 /**
- * What a simulated disk really holds of a broker's journal: its synced frames, decoded from the synced
- * bytes as the disk knows them. No replica is asked, so no replica can lie.
+ * Decodes the synced frames of a broker's journal directly from the simulated disk. The checkers use this view so
+ * that they do not have to trust the state that a replica reports.
  */
 
 import {
@@ -14,24 +14,24 @@ import {
 import { frameSeed } from '../src/storage/format/frame-seeds.js';
 import { decodeFileHeader, FILE_HEADER_BYTES, journalPath } from '../src/storage/format/journal-file.js';
 
-/** The synced bytes under a synced name; undefined for none. */
+/** Returns the synced contents of a file, or undefined if it has no synced directory entry. */
 export type SyncedFile = (path: string) => Uint8Array | undefined;
 
-/** What is synced of one group. */
+/** Synced state of one Raft group. */
 export interface SyncedGroup {
   term: number;
   votedFor: string | undefined;
   /** Every vote that was ever synced, by term. */
   readonly votes: Map<number, string>;
-  /** Last entry that is gone: a snapshot stands for it and all before. */
+  /** Last log index that a snapshot has replaced. */
   base: number;
-  /** `terms[i]` is the term of the entry at index i; 0 at index 0. Below the base it means nothing. */
+  /** Term of each entry, by log index, with 0 at index 0. Values below `base` are not meaningful. */
   readonly terms: number[];
-  /** Terms of entries that were synced at an index and replaced since. */
+  /** Terms of the entries that were synced and later overwritten, by log index. */
   readonly replaced: Map<number, number[]>;
 }
 
-/** A byte of the journal; damage before the last batch cannot be taken for a torn write. */
+/** A position in the journal: a file sequence number and a byte offset. */
 export interface JournalPlace {
   readonly sequence: number;
   readonly at: number;
@@ -39,7 +39,7 @@ export interface JournalPlace {
 
 const utf8 = new TextDecoder();
 
-/** What the frames up to the start of a file come to. */
+/** Decoded state at the start of a journal file. */
 interface Boundary {
   readonly sequence: number;
   readonly seed: number;
@@ -49,7 +49,7 @@ interface Boundary {
 
 export class DurableImage {
   groups = new Map<number, SyncedGroup>();
-  /** Groups that were dropped, and not made again since. */
+  /** Raft groups that were deleted and have not been recreated. */
   dropped = new Set<number>();
   readonly #files: SyncedFile;
   readonly #directory: string;
@@ -58,7 +58,7 @@ export class DurableImage {
   #at = 0;
   #seed = 0;
   #lastBatchStart = 0;
-  /** The file that is being read. Those before were synced to their ends, and may be gone by now. */
+  /** State at the start of the current journal file. Earlier files are fully synced and may have been deleted. */
   #boundary: Boundary | undefined;
 
   constructor(files: SyncedFile, directory: string, from?: Boundary) {
@@ -68,17 +68,20 @@ export class DurableImage {
     this.advance();
   }
 
-  /** Where the synced frames end. */
+  /** Position after the last synced frame. */
   get end(): JournalPlace {
     return { sequence: this.#sequence, at: this.#at };
   }
 
-  /** Where the last synced batch begins; frames before it are followed by proof that they were synced. */
+  /**
+   * Start of the last synced write batch. That batch proves that all earlier frames were synced, so recovery cannot
+   * mistake corruption in them for a torn write.
+   */
   get lastBatch(): JournalPlace {
     return { sequence: this.#sequence, at: this.#lastBatchStart };
   }
 
-  /** Takes in what has been synced since the last call. */
+  /** Decodes the frames that were synced since the last call. */
   advance(): void {
     for (;;) {
       this.#scan();
@@ -86,7 +89,7 @@ export class DurableImage {
     }
   }
 
-  /** The same journal, with its last file read again from the first byte. */
+  /** Returns a new image of the same journal, with the last file decoded again from its start. */
   reread(): DurableImage {
     return new DurableImage(this.#files, this.#directory, this.#boundary);
   }
@@ -100,13 +103,13 @@ export class DurableImage {
     this.#boundary = boundary;
   }
 
-  /** True when the entry is there, or a snapshot that stands for it: that is of committed ones only. */
+  /** Returns whether the entry is synced or covered by a snapshot. Snapshots cover only committed entries. */
   has(group: number, index: number, term: number): boolean {
     const synced = this.groups.get(group);
     return synced !== undefined && (index <= synced.base || synced.terms[index] === term);
   }
 
-  /** True when an entry of this term, or of `term` at most, was ever synced at the index. */
+  /** Returns whether an entry with a term of at most `termMax` was ever synced at the index. */
   everHad(group: number, index: number, termMax: number): boolean {
     if (index === 0) return true;
     const synced = this.groups.get(group);
@@ -121,7 +124,7 @@ export class DurableImage {
     const file = this.#bytes(this.#sequence + 1);
     const header = file && decodeFileHeader(file);
     if (header === undefined) return false;
-    // A file is begun only when the one before is synced to its end.
+    // The journal starts a new file only after the previous file is fully synced.
     if (this.#sequence > 0 && header.previousEnd !== this.#at) return false;
     this.#sequence += 1;
     this.#at = FILE_HEADER_BYTES;
@@ -146,7 +149,10 @@ export class DurableImage {
     }
   }
 
-  /** A folder whose making was cut short is made again, with another incarnation: as long as a file has no frame. */
+  /**
+   * Rereads the CRC seed while the file has no frames. If the initialization of a data directory was interrupted,
+   * the broker recreates the file with a new incarnation.
+   */
   #learnSeed(bytes: Buffer): void {
     const header = this.#at === FILE_HEADER_BYTES ? decodeFileHeader(bytes) : undefined;
     if (header === undefined || this.#boundary === undefined) return;
@@ -182,7 +188,8 @@ export class DurableImage {
       return;
     }
     if (type === FRAME_TYPE.SNAPSHOT) {
-      // The rest stays when the log holds the entry; else the snapshot takes the place of all.
+      // If the log contains the snapshot's last entry, later entries are kept. Otherwise the snapshot replaces the
+      // log.
       if (synced.terms[index] !== term) cut(synced, synced.base + 1);
       while (synced.terms.length < index) synced.terms.push(0);
       synced.terms[index] = term;
@@ -199,7 +206,7 @@ function copyOf({ votes, terms, replaced, ...scalars }: SyncedGroup): SyncedGrou
   return { ...scalars, votes: new Map(votes), terms: [...terms], replaced: new Map(old) };
 }
 
-/** Forgets the entries from `index` on, but not that they were there. */
+/** Truncates the entries from `index` onwards, and records their terms in `replaced`. */
 function cut({ terms, replaced }: SyncedGroup, index: number): void {
   for (let old = terms.length - 1; old >= index; old--) {
     const before = replaced.get(old) ?? [];

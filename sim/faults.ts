@@ -1,4 +1,4 @@
-/** Breaks things: each fault is begun at random times, lasts a while and is counted. */
+/** The fault injector. Starts faults at random times, ends them after a random duration and counts them. */
 
 import type { BrokerId } from '../src/raft/types.js';
 import { damage, damageSegment } from './damage.js';
@@ -9,7 +9,7 @@ import { OUTSIDE } from './scheduler.js';
 import type { Machine } from './machine.js';
 import type { World } from './world.js';
 
-/** Kinds of faults that a run may have on. */
+/** Kinds of fault that a run can enable. */
 export const FAULTS = [
   'kill',
   'drain',
@@ -37,10 +37,15 @@ export const FAULTS = [
   ...CHORES,
 ] as const;
 
-/** Shorter than what makes anybody suspect a broker; as a garbage collection may take. */
+/**
+ * Maximum length of a brief pause, such as for garbage collection. It is too short to trigger failure detection.
+ */
 const BRIEF_MS_MAX = 150;
 
-/** Faults that cost a broker its disk: every partition then keeps this many replicas, so that none is lost. */
+/**
+ * Faults that destroy data on a disk. If any is enabled, partitions keep at least `REPLICAS_MIN_WITH_LOSS` replicas
+ * so that no partition is lost.
+ */
 const LOSES_DISK: readonly string[] = ['wipe', 'rot', 'segmentRot', 'replaceBroker'];
 const REPLICAS_MIN_WITH_LOSS = 3;
 
@@ -48,9 +53,9 @@ export type Fault = (typeof FAULTS)[number];
 
 export interface FaultPlan {
   readonly on: readonly Fault[];
-  /** Mean pause between two faults. */
+  /** Mean interval between faults. */
   readonly pauseMs: number;
-  /** Mean duration of what lasts. */
+  /** Mean duration of a fault. */
   readonly lastsMs: number;
 }
 
@@ -76,7 +81,7 @@ export class Faults {
     this.#next();
   }
 
-  /** Ends all faults for good: links heal, disks behave, and every broker that can runs. */
+  /** Stops injecting faults, restores all links and disks, and restarts every broker that can run. */
   stop(): void {
     this.#stopped = true;
     const { network, machines } = this.#world;
@@ -115,7 +120,7 @@ export class Faults {
     this.#world.trace.line(() => `FAULT ${text}`);
   }
 
-  /** False when there is nothing to break. */
+  /** Injects one fault. Returns false if the fault does not apply in the current state. */
   #inject(fault: Fault): boolean {
     switch (fault) {
       case 'kill':
@@ -165,7 +170,10 @@ export class Faults {
     return true;
   }
 
-  /** As in a rolling restart. What has begun ends by itself, also once the faults have stopped. */
+  /**
+   * Shuts a broker down and restarts it, as in a rolling restart. The restart happens even if fault injection has
+   * stopped.
+   */
   #drain(machine: Machine): boolean {
     return drain(this.#world, machine, () => {
       if (this.#stopped) this.#reboot(machine);
@@ -173,10 +181,12 @@ export class Faults {
     });
   }
 
-  /** Starts a broker that is down or has failed; one whose disk was lost stays failed. */
+  /**
+   * Restarts a broker that is down or has failed. A broker that failed because its disk was lost is not restarted.
+   */
   #reboot(machine: Machine): void {
     const { process, lost, gone, joining } = machine;
-    // Whoever adds a machine starts it for the first time.
+    // The operator performs the first start of a machine that it added.
     if (gone || (joining && machine.lives === 0)) return;
     if (process !== undefined) {
       if (process.failure === undefined || lost !== undefined) return;
@@ -191,13 +201,16 @@ export class Faults {
     this.#note(`${id} is paused`);
     process.pause();
     this.#later(ms, () => {
-      this.#note(`${id} goes on`);
+      this.#note(`${id} is resumed`);
       this.#world.resume(process);
     });
     return true;
   }
 
-  /** One at a time: a partition on three brokers can lose no more. */
+  /**
+   * Wipes a broker's disk. Only one disk is lost at a time, because a partition with three replicas tolerates no
+   * more.
+   */
   #wipe(): boolean {
     const machine = this.#random.pick(this.#world.machines);
     if (!this.#world.canLoseDisk(machine)) return false;
@@ -207,26 +220,29 @@ export class Faults {
     return true;
   }
 
-  /** Damage at rest; a machine with damage that cannot be mended counts as lost. */
+  /** Crashes a machine and corrupts its disk. If the corruption cannot be repaired, the disk counts as lost. */
   #rot(): boolean {
     const machine = this.#random.pick(this.#world.machines);
     if (!this.#world.canLoseDisk(machine)) return false;
     this.#world.kill(machine, true);
     const done = damage(machine.disk, this.#random);
-    this.#note(`damage at ${machine.id}: ${done?.what ?? 'none'}`);
+    this.#note(`corruption on ${machine.id}: ${done?.what ?? 'none'}`);
     if (done?.isFatal === true) this.#world.damaged(machine);
     this.#lasting(() => this.#reboot(machine));
     return done !== undefined;
   }
 
-  /** On one disk in a run, so that what stood there is always to be had from another. */
+  /**
+   * Corrupts a segment. A run always corrupts the same machine, so that other replicas can supply the data for
+   * repair.
+   */
   #rotSegment(): boolean {
     this.#rotten ??= this.#random.pick(this.#world.machines);
     const machine = this.#rotten;
     if (machine.gone || !this.#world.canLoseDisk(machine)) return false;
     this.#world.kill(machine, true);
     const what = damageSegment(machine.disk, this.#random);
-    this.#note(`damage at ${machine.id}: ${what ?? 'none'}`);
+    this.#note(`corruption on ${machine.id}: ${what ?? 'none'}`);
     this.#lasting(() => this.#reboot(machine));
     return what !== undefined;
   }
@@ -244,7 +260,7 @@ export class Faults {
     const { process, id } = this.#random.pick(this.#world.machines);
     if (process === undefined) return false;
     const rate = this.#random.pick([0.8, 0.95, 1.05, 1.25]);
-    this.#note(`the clock of ${id} runs at ${String(rate)}`);
+    this.#note(`clock rate of ${id} set to ${String(rate)}`);
     process.drift(rate);
     this.#lasting(() => process.drift(1));
     return true;
@@ -253,7 +269,7 @@ export class Faults {
   #spoilDisk(fault: 'slowDisk' | 'stalledDisk' | 'syncError' | 'writeError' | 'fullDisk'): boolean {
     const machine = this.#random.pick(this.#world.machines);
     const { manners } = machine.disk;
-    this.#note(`${fault} at ${machine.id}`);
+    this.#note(`${fault} on ${machine.id}`);
     if (fault === 'slowDisk') {
       manners.syncMs = this.#random.pick([5, 20, 80]);
       this.#lasting(() => {
@@ -307,7 +323,7 @@ export class Faults {
         for (const other of ids) if (other !== from) mends.push(...this.#cutBoth(from, other));
         break;
       case 'bridge':
-        // All but one pair still hear each other.
+        // Disconnect only this pair. Both brokers can still reach all the others.
         mends.push(...this.#cutBoth(from, to));
         break;
     }
@@ -315,11 +331,11 @@ export class Faults {
     return true;
   }
 
-  /** Links come back in any order, each by itself. */
+  /** Restores each link after its own random delay, so that links recover in any order. */
   #mendOneByOne(mends: readonly (() => void)[]): void {
     for (const mend of mends) {
       this.#lasting(() => {
-        this.#note('a link is mended');
+        this.#note('a link is restored');
         mend();
       });
     }

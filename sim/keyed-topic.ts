@@ -1,6 +1,6 @@
 /**
- * A compacted topic under load: clients write the same few keys again and again, and delete some. Every replica cleans its log
- * by itself meanwhile, and is killed, cut off and replaced as all others.
+ * The compacted topic workload. Clients repeatedly write and delete a small set of keys, while each replica
+ * compacts its log independently and is subject to the usual faults.
  */
 
 import { UNLIMITED } from '../src/cluster/topic-config.js';
@@ -23,7 +23,7 @@ const PAUSE_MS = 25;
 const READ_BYTES = 16_384;
 const COMPACT = 1;
 
-/** Cleaned at the first chance, and tombstones go soon after. */
+/** Topic config that makes the log cleaner run early and remove tombstones quickly. */
 const CONFIG = {
   cleanup_policy: COMPACT,
   delete_retention_ms: 1_000,
@@ -86,7 +86,7 @@ export class KeyedTopic {
     await this.#ask(via, (service, caller, options) => service.createTopic(caller, request, options));
   }
 
-  /** Resolves with the refusal, if there is one. */
+  /** Sends a request. Resolves with the error if it fails, or with undefined if it succeeds. */
   async #ask(via: BrokerId, serve: Serve<unknown>): Promise<BellwetherError | undefined> {
     try {
       await this.#port.call(via, TIMEOUT_MS, serve);
@@ -97,7 +97,9 @@ export class KeyedTopic {
     }
   }
 
-  /** Offsets of all records that a reader gets of one replica. Rejects with a BellwetherError. */
+  /**
+   * Reads the whole partition from one replica and returns the record offsets. Rejects with a `BellwetherError`.
+   */
   async read(via: BrokerId): Promise<ReadonlySet<number>> {
     const offsets = new Set<number>();
     for (let offset = 0; ;) {
@@ -110,7 +112,7 @@ export class KeyedTopic {
         offset = endOffsetOf(readBatchHeader(batch));
       }
       if (offset >= highWatermark) return offsets;
-      // A segment that is replaced just now is read again.
+      // A fetch can be empty while the log cleaner replaces a segment, so wait and retry.
       if (batches.length === 0) await this.#port.sleep(PAUSE_MS);
     }
   }

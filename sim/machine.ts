@@ -1,4 +1,4 @@
-/** A simulated machine: its disk, the broker process on it, and what becomes of it. */
+/** A simulated machine: its disk, its broker process and its status in the cluster. */
 
 import type { ClusterState } from '../src/cluster/cluster-state.js';
 import { isSettled } from '../src/cluster/desired.js';
@@ -12,17 +12,19 @@ export interface Machine {
   disk: SimDisk;
   process: SimProcess | undefined;
   lives: number;
-  /** Lowest feature level that its next process may know: it rises once a release was refused as too old. */
+  /**
+   * Lowest feature level that the next process must support. It increases after a release is rejected as too old.
+   */
   featureLevelMin: number;
   clockAheadMs: number;
-  /** Its broker may end by itself: its disk has failed on purpose, or is another one. */
+  /** Whether the broker is allowed to exit with a storage error, because a disk fault was injected. */
   mayFail: boolean;
-  /** Its disk is not the one that the cluster knows, or no broker may trust it: it takes part no more. */
+  /** Reason why the disk was lost, if it was. A broker with a lost disk is excluded until it is replaced. */
   lost: 'wiped' | 'damaged' | undefined;
   incarnation: string | undefined;
-  /** It was not there from the beginning, or not with this disk: its broker joins. */
+  /** Whether the broker joins an existing cluster, because the machine or its disk was added after bootstrap. */
   joins: boolean;
-  /** It is being added, given another disk, or removed; or was removed. */
+  /** Flags for whether the broker is being added, is being replaced, is being removed or has been removed. */
   joining: boolean;
   replacing: boolean;
   leaving: boolean;
@@ -49,8 +51,9 @@ export function newMachine(id: BrokerId, disk: SimDisk, clockAheadMs: number, jo
 }
 
 /**
- * True while all groups have all their voters, three at least, none of them on a disk that was lost. A topic that
- * was made while only two brokers were ACTIVE has two replicas, and a quorum of two goes with either disk.
+ * Returns whether the machine can lose its disk without any Raft group losing its quorum. No other disk may be
+ * lost, and every Raft group must have a complete assignment with at least three voters. The voter count matters
+ * because a topic created while only two brokers were active has only two replicas.
  */
 export function canLoseDisk(machine: Machine, machines: readonly Machine[], state: ClusterState): boolean {
   if (machine.gone || machine.joining || machine.leaving) return false;

@@ -1,4 +1,4 @@
-/** The simulator as a command: runs seeds, and says what they covered and which ones failed. */
+/** Command-line entry point of the simulator. Runs seeds, then prints a coverage summary and the failed seeds. */
 
 import { parseArgs } from 'node:util';
 import { type Pool, runInline, runOnWorkers } from './pool.js';
@@ -6,19 +6,19 @@ import { Summary } from './summary.js';
 import { type RunReport, runSeed } from './swarm.js';
 
 const SEEDS_DEFAULT = 100;
-/** After this many failing seeds there is nothing new to see. */
+/** Number of failed seeds after which the simulator stops. */
 const FAILURES_MAX = 10;
 
 const USAGE = `usage: npm run sim -- [--seeds N] [--from SEED] [--jobs N] | --seed SEED [--trace]
 
-  --seeds N    seeds to run, one after the other (default ${String(SEEDS_DEFAULT)})
-  --from SEED  the first of them (default 1)
-  --jobs N     threads that share them (default 1)
-  --seed SEED  only this one
-  --trace      print all that happens in it
+  --seeds N    number of consecutive seeds to run (default ${String(SEEDS_DEFAULT)})
+  --from SEED  first seed to run (default 1)
+  --jobs N     number of worker threads (default 1)
+  --seed SEED  run only this seed
+  --trace      print the full trace of the run
 `;
 
-/** A flag that it does not know ends it: it would run for minutes. */
+/** Parses the flags. Exits on an unknown flag instead of starting a run that can take minutes. */
 function flags() {
   const text = { type: 'string' } as const;
   const isSet = { type: 'boolean' } as const;
@@ -47,7 +47,7 @@ const startedMs = performance.now();
 const summary = new Summary();
 const failed: RunReport[] = [];
 
-/** Takes a report in; false once enough seeds have failed. */
+/** Records the report of one run. Returns false when the failure limit is reached. */
 function take(report: RunReport): boolean {
   summary.add(report);
   if (process.stderr.isTTY) {

@@ -1,6 +1,6 @@
 /**
- * The wires between simulated brokers: how long a message takes, and which links are cut, stuck or refuse.
- * Links are directed, so a cut may be one-sided.
+ * The simulated network between brokers. It models latency, and links that are cut, stalled or refuse connections.
+ * Links are directed, so a network partition can be asymmetric.
  */
 
 import type { PeerEvents } from '../src/broker/base/peer-port.js';
@@ -11,7 +11,7 @@ import { SimTransport } from './transport.js';
 import type { Trace } from './trace.js';
 import type { Endpoint, Machine, MessageWatcher, Wires } from './wires.js';
 
-/** One direction between two brokers. */
+/** State of the link in one direction between two brokers. */
 interface Link {
   cuts: number;
   refusals: number;
@@ -26,20 +26,20 @@ export class Network implements Wires {
   readonly trace: Trace;
   readonly watch: MessageWatcher;
   readonly #transports = new Map<BrokerId, SimTransport>();
-  /** Of each directed link, as "from>to". */
+  /** Directed links, keyed by "from>to". */
   readonly #links = new Map<string, Link>();
-  /** Called when a machine that was off is on again. */
+  /** Callbacks to run when a machine is powered on again, by broker. */
   readonly #onLit = new Map<BrokerId, Set<() => void>>();
   readonly #betterments = new Map<BrokerId, number>();
-  /** Mean one-way delay. */
+  /** Mean one-way latency. */
   delayMs = 0.5;
-  /** Share of unary calls that arrive twice. */
+  /** Fraction of unary requests that are delivered twice. */
   duplicates = 0;
-  /** Share of unary calls of which the request, or the answer, is lost alone. */
+  /** Fraction of unary calls that lose their request or their response while the connection stays up. */
   losses = 0;
-  /** What was sent on a stream, in an earlier life too, arrives after the stream's end as well. */
+  /** Whether messages can be delivered after their stream has closed, even after the sender has restarted. */
   deliversStale = false;
-  /** Addresses whose machine is off, so that nobody refuses a connection. */
+  /** Machines that are powered off. Connections to them time out instead of being refused. */
   readonly dark = new Set<BrokerId>();
   messages = 0;
 
@@ -50,14 +50,14 @@ export class Network implements Wires {
     this.watch = watch;
   }
 
-  /** Puts a process on the network. */
+  /** Connects a process to the network and returns its transport. */
   attach(process: Machine): SimTransport {
     const transport = new SimTransport(process, this);
     this.#transports.set(process.id, transport);
     return transport;
   }
 
-  /** The process has ended or gives up: its streams end on both sides. */
+  /** Disconnects a process that has exited or failed, and closes its streams. */
   detach(process: Machine): void {
     const transport = this.#transports.get(process.id);
     if (transport?.process !== process) return;
@@ -69,22 +69,22 @@ export class Network implements Wires {
     return this.#transports.get(id);
   }
 
-  /** Nothing passes from one broker to the other, and nobody is told. The returned function mends. */
+  /** Silently blocks all traffic from one broker to another. Returns a function that restores the link. */
   cut(from: BrokerId, to: BrokerId): () => void {
     return this.#spoil(from, to, 'cuts');
   }
 
-  /** One broker's dials to the other are refused. */
+  /** Refuses new connections from one broker to another. Returns a function that restores the link. */
   refuse(from: BrokerId, to: BrokerId): () => void {
     return this.#spoil(from, to, 'refusals');
   }
 
-  /** What is sent on the link waits until then, and keeps its order. */
+  /** Delays all traffic on a link until `untilMs`, preserving its order. */
   stick(from: BrokerId, to: BrokerId, untilMs: number): void {
     this.#link(from, to).stuckUntilMs = untilMs;
   }
 
-  /** Multiplies the delay of a link. */
+  /** Multiplies the latency of a link by `factor`. Returns a function that restores the latency. */
   slow(from: BrokerId, to: BrokerId, factor: number): () => void {
     this.#link(from, to).slowness = factor;
     return () => {
@@ -100,7 +100,7 @@ export class Network implements Wires {
     return this.#link(from, to).refusals > 0;
   }
 
-  /** How often something became possible for a broker again; a quorum may be in reach since. */
+  /** Returns how many times a broker's connectivity has improved. Each improvement may have restored a quorum. */
   bettermentsOf(id: BrokerId): number {
     return this.#betterments.get(id) ?? 0;
   }
@@ -109,7 +109,7 @@ export class Network implements Wires {
     for (const id of ids) this.#betterments.set(id, this.bettermentsOf(id) + 1);
   }
 
-  /** All links carry again. */
+  /** Clears the faults on all links. */
   heal(): void {
     for (const link of this.#links.values()) {
       link.cuts = 0;
@@ -120,17 +120,17 @@ export class Network implements Wires {
     }
   }
 
-  /** Once the link carries; what waited at a cut is sent again then, as TCP does. */
+  /** Calls `run` when a cut link is restored. Streams use this to retransmit blocked data, as TCP does. */
   whenMended(from: BrokerId, to: BrokerId, run: () => void): void {
     this.#link(from, to).onMended.add(run);
   }
 
-  /** A machine goes off: nobody is told. */
+  /** Powers a machine off without notifying its peers. */
   darken(id: BrokerId): void {
     this.dark.add(id);
   }
 
-  /** A machine is on: it knows no connection of its earlier life, and says so. */
+  /** Powers a machine on, which resets the connections that peers still hold to its previous process. */
   light(id: BrokerId): void {
     this.dark.delete(id);
     callOnce(this.#onLit.get(id) ?? new Set());
@@ -151,7 +151,10 @@ export class Network implements Wires {
     return link;
   }
 
-  /** Faults overlap: a link carries when the last of them is mended. */
+  /**
+   * Adds a fault to a link and returns a function that removes it. The link recovers when its last fault is
+   * removed.
+   */
   #spoil(from: BrokerId, to: BrokerId, what: 'cuts' | 'refusals'): () => void {
     const link = this.#link(from, to);
     link[what] += 1;
@@ -163,13 +166,13 @@ export class Network implements Wires {
     };
   }
 
-  /** Connections of a pair are reset: what is on the way is lost. */
+  /** Resets the connections between two brokers, which drops the messages in flight. */
   reset(a: BrokerId, b: BrokerId): void {
     this.at(a)?.resetStreams(b);
     this.at(b)?.resetStreams(a);
   }
 
-  /** One draw of how long a message takes now. */
+  /** Returns a random latency for one message, based on the current state of the link. */
   transitMs(from: BrokerId, to: BrokerId): number {
     this.messages += 1;
     const link = this.#link(from, to);
@@ -177,7 +180,7 @@ export class Network implements Wires {
     return Math.max(ownMs, link.stuckUntilMs - this.scheduler.nowMs);
   }
 
-  /** Delivers a message that has no place in an order, unless the link is cut then. */
+  /** Delivers a message without ordering guarantees. The message is dropped if the link is cut when it arrives. */
   deliver(from: BrokerId, to: BrokerId, receive: (far: Endpoint, events: PeerEvents) => void): void {
     this.scheduler.after(this.transitMs(from, to), OUTSIDE, () => {
       const far = this.carries(from, to) ? this.at(to) : undefined;

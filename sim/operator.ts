@@ -1,6 +1,6 @@
 /**
- * An operator of the simulated cluster: moves replicas, deletes records, alters how many are kept, and adds, removes and replaces brokers.
- * What it begins with a broker it ends, whatever fails meanwhile.
+ * A simulated operator that reassigns partitions, deletes records, changes retention, and adds, removes and
+ * replaces brokers. It retries each broker change until the change completes, regardless of other faults.
  */
 
 import type { ClusterState } from '../src/cluster/cluster-state.js';
@@ -14,7 +14,7 @@ import { alterRetention } from './retention-chore.js';
 import type { Machine } from './machine.js';
 import type { World } from './world.js';
 
-/** What an operator may do in a run. */
+/** Administrative operations that a run can enable. */
 export const CHORES = [
   'reassign',
   'cancelReassign',
@@ -27,20 +27,20 @@ export const CHORES = [
 
 export type Chore = (typeof CHORES)[number];
 
-/** Brokers at a time, with those on their way; below what a cluster may have (cluster-brokers.ts). */
+/** Maximum number of brokers, including those being added. It is below the cluster limit in cluster-brokers.ts. */
 const BROKERS_MAX = 6;
 const REPLICAS_MAX = 5;
 const TIMEOUT_MS = 2_000;
-/** Pause before the operator looks again, or tries again. */
+/** Interval between the operator's polls and retries. */
 const PAUSE_MS = 150;
 const ATTEMPTS_MAX = 4;
 
 export class Operator {
   readonly #world: World;
   readonly #random: Random;
-  /** Fewest replicas that a partition is given: no disk of a run may be the only one. */
+  /** Minimum number of replicas in a reassignment, so that a partition survives the disk losses of the run. */
   readonly #replicasMin: number;
-  /** Chores with brokers that are under way. */
+  /** Number of broker changes in progress. */
   #busy = 0;
 
   constructor(world: World, replicasMin: number) {
@@ -53,7 +53,7 @@ export class Operator {
     return this.#busy;
   }
 
-  /** False when there is nothing to do. */
+  /** Starts an operation. Returns false if the operation does not apply in the current state. */
   begin(chore: Chore): boolean {
     switch (chore) {
       case 'reassign':
@@ -85,7 +85,7 @@ export class Operator {
       replicas.push(this.#random.pick(brokers.filter((id) => !replicas.includes(id))));
     }
     const partition = this.#random.below(this.#world.options.partitions);
-    this.#note(`reassign ${String(partition)} to ${replicas.join()}`);
+    this.#note(`reassign partition ${String(partition)} to ${replicas.join()}`);
     this.#background(
       this.#ask((service, caller, options) =>
         service.reassignPartition(caller, { topic: TOPIC, partition, replicas }, options),
@@ -98,7 +98,7 @@ export class Operator {
     const moving = [...this.#state().byGroup.values()].filter(({ target }) => target !== undefined);
     if (moving.length === 0) return false;
     const { topic, partition } = this.#random.pick(moving);
-    this.#note(`cancel ${topic}/${String(partition)}`);
+    this.#note(`cancel the reassignment of ${topic}/${String(partition)}`);
     this.#background(
       this.#ask((service, caller, options) =>
         service.cancelReassignment(caller, { topic, partition }, options),
@@ -110,7 +110,7 @@ export class Operator {
   #delete(): boolean {
     const partition = this.#random.below(this.#world.options.partitions);
     const before = this.#random.below(this.#world.safety.knownEnd(partition).end + 1);
-    this.#note(`delete ${String(partition)} below ${String(before)}`);
+    this.#note(`delete records of partition ${String(partition)} below offset ${String(before)}`);
     this.#background(this.#deleteBelow(partition, before));
     return true;
   }
@@ -136,7 +136,7 @@ export class Operator {
   #add(): boolean {
     if (this.#world.ids.length >= BROKERS_MAX) return false;
     const machine = this.#world.addMachine();
-    this.#note(`add ${machine.id}`);
+    this.#note(`add broker ${machine.id}`);
     if (this.#random.chance(0.3)) this.#world.boot(machine);
     this.#chore(this.#admit(machine));
     return true;
@@ -155,7 +155,7 @@ export class Operator {
     machine.joining = false;
   }
 
-  /** Has the machine's broker run until it is registered with its present disk. */
+  /** Restarts the machine's broker as needed until it is running and registered with its current incarnation. */
   async #joined(machine: Machine): Promise<void> {
     for (;;) {
       const known = this.#registration(machine.id);
@@ -171,13 +171,13 @@ export class Operator {
     }
   }
 
-  /** One at a time, and never one of the last that the replicas need. */
+  /** Removes a random broker, unless another removal is in progress or too few brokers would remain. */
   #remove(): boolean {
     const members = this.#members();
     const few = members.length <= Math.max(3, this.#replicasMin);
     if (few || this.#world.machines.some(({ leaving }) => leaving)) return false;
     const machine = this.#random.pick(members);
-    this.#note(`remove ${machine.id}`);
+    this.#note(`remove broker ${machine.id}`);
     machine.leaving = true;
     this.#chore(this.#letGo(machine));
     return true;
@@ -193,7 +193,8 @@ export class Operator {
         others,
       );
       if (refusal === 'BROKER_CHANGE_REFUSED') {
-        // The broker that was asked may be behind: this one may be on its way out, or gone, by an earlier request.
+        // The rejection may be based on stale metadata, and an earlier request may already have started the
+        // removal.
         const status = this.#registration(id)?.status;
         if (status !== undefined && status !== 'REMOVING') {
           if (mayYetBeDone) this.#background(this.#retireOnceGone(machine));
@@ -207,15 +208,18 @@ export class Operator {
     this.#world.retire(machine, this.#random.chance(0.5));
   }
 
-  /** What was asked without an answer may be done after a later request was refused. */
+  /**
+   * Retires the machine if its broker is eventually removed. A request with an unknown outcome can still be applied
+   * after a later request was rejected.
+   */
   async #retireOnceGone(machine: Machine): Promise<void> {
     while (this.#registration(machine.id) !== undefined) await this.#pause();
     this.#world.retire(machine, this.#random.chance(0.5));
   }
 
   /**
-   * A partition that was given all brokers while one of them was about to leave is given fewer. Not fewer than
-   * the run needs: with two replicas the next disk that is lost would be one of a quorum.
+   * Unblocks a broker's removal by dropping it from the replica assignments that include it. A partition keeps at
+   * least `#replicasMin` replicas, because with two replicas the next disk loss would break its quorum.
    */
   async #makeRoom(id: BrokerId): Promise<void> {
     for (const { topic, partition, target, replicas } of this.#state().byGroup.values()) {
@@ -226,13 +230,16 @@ export class Operator {
     }
   }
 
-  /** A machine loses its disk for good, or the one that has lost it already is given another. */
+  /**
+   * Replaces the broker whose disk is lost. If no disk is lost, wipes a random broker's disk and replaces that
+   * broker.
+   */
   #replace(): boolean {
     const lost = this.#world.machines.find((each) => each.lost !== undefined);
     const machine = lost ?? this.#random.pick(this.#world.machines);
     if (machine.replacing || machine.leaving || machine.joining) return false;
     if (lost === undefined && !this.#world.canLoseDisk(machine)) return false;
-    this.#note(`replace ${machine.id}`);
+    this.#note(`replace broker ${machine.id}`);
     this.#world.kill(machine, true);
     this.#world.wipe(machine);
     machine.replacing = true;
@@ -250,19 +257,20 @@ export class Operator {
         (service, caller, options) => service.replaceBroker(caller, { broker: id }, options),
         others,
       );
-      // It may have been done without an answer, and be refused since, as the new disk takes part.
+      // An earlier request may have succeeded without a response. Retries are then rejected, so also check the
+      // metadata.
       const known = this.#registration(id);
       if (refusal === undefined || known?.status !== 'ACTIVE' || known.incarnation !== lost) break;
       await this.#pause();
     }
-    // Now and then somebody starts it too early, and it is refused.
+    // Sometimes start the broker too early, so that the cluster rejects it.
     if (this.#random.chance(0.3) && machine.process === undefined) this.#world.boot(machine);
     await this.#joined(machine);
     machine.lost = undefined;
     machine.replacing = false;
   }
 
-  /** Machines that take part, and may be given replicas. */
+  /** Returns the machines whose brokers are active and can be assigned replicas. */
   #members(): Machine[] {
     const state = this.#state();
     return this.#world.machines.filter(
@@ -273,7 +281,7 @@ export class Operator {
     );
   }
 
-  /** What is committed, whichever brokers are there to tell of it. */
+  /** Returns the latest committed cluster metadata, even if no broker that has it is running. */
   #state(): ClusterState {
     return this.#world.observer.machines.cluster;
   }
@@ -282,7 +290,7 @@ export class Operator {
     return this.#state().brokers.get(id);
   }
 
-  /** Undefined when it was done; else why not. */
+  /** Sends a request to a random broker. Resolves with the error reason, or with undefined on success. */
   async #ask(act: Serve<void>, brokers: readonly BrokerId[] = this.#world.ids): Promise<string | undefined> {
     try {
       await this.#world.port.call(this.#random.pick(brokers), TIMEOUT_MS, act);
@@ -290,7 +298,7 @@ export class Operator {
     } catch (error) {
       if (!(error instanceof BellwetherError)) throw error;
       const { reason, message } = error;
-      this.#note(`refused: ${reason} ${message}`);
+      this.#note(`request failed: ${reason} ${message}`);
       return reason;
     }
   }
@@ -313,6 +321,6 @@ export class Operator {
   }
 
   #note(text: string): void {
-    this.#world.trace.line(() => `CHORE ${text}`);
+    this.#world.trace.line(() => `ADMIN ${text}`);
   }
 }

@@ -1,16 +1,19 @@
-/** Runs many seeds, here or on worker threads. A seed's run is the same wherever it runs. */
+/**
+ * Runs a range of seeds on the main thread or on worker threads. The result of a seed does not depend on the
+ * thread.
+ */
 
 import { isMainThread, parentPort, Worker } from 'node:worker_threads';
 import { type RunReport, runSeed } from './swarm.js';
 
-/** Runs `count` seeds from `from` on; stops early when `take` returns false. */
+/** Runs `count` seeds starting at `from`, and passes each report to `take`. Stops early if `take` returns false. */
 export type Pool = (from: number, count: number, take: (report: RunReport) => boolean) => Promise<void>;
 
 export const runInline: Pool = async (from, count, take) => {
   for (let seed = from; seed < from + count; seed++) if (!take(await runSeed({ seed }))) return;
 };
 
-/** One seed at a time on each of `jobs` threads. */
+/** Returns a pool of `jobs` worker threads, each of which runs one seed at a time. */
 export function runOnWorkers(jobs: number): Pool {
   return async (from, count, take) => {
     let next = from;

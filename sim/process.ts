@@ -1,6 +1,6 @@
 /**
- * One life of one simulated broker process: whether it runs, its view of the clock, and the production
- * broker that lives in it.
+ * A simulated broker process from start to exit. It holds the run state, the process's clock and a production
+ * `Broker`.
  */
 
 import { Broker } from '../src/broker/broker.js';
@@ -22,48 +22,48 @@ import type { Random } from './random.js';
 import type { Owner, Scheduler } from './scheduler.js';
 import type { LeaderBalance } from '../src/broker/base/broker-options.js';
 
-/** Small, so that a run sees many journal files and reads cold entries. */
+/** Storage sizes are small so that a run rolls many journal files and reads uncached entries. */
 const JOURNAL_FILE_BYTES = 64 * 1024;
 const SEGMENT_BYTES = 48 * 1024;
 const JOURNAL_PREALLOCATE_BYTES = 4096;
 const JOURNAL_CACHE_BYTES = 256 * 1024;
-/** Pause between two looks for records that are more than the topic keeps. */
+/** Interval between retention checks. */
 const RETENTION_CHECK_MS = 1_000;
-/** From one scrub of all segments to the next. */
+/** Interval between scrubs of all segments. */
 const SCRUB_PAUSE_MS = 5_000;
-/** A cluster whose brokers were all upgraded goes on to the next feature level after this long. */
+/** Delay before the cluster raises its feature level after all brokers have been upgraded. */
 const FEATURE_LEVEL_DELAY_MS = 500;
 const JOURNAL_BALLAST_BYTES = 64 * 1024;
 const ROOM_RETRY_MS = 250;
 const MARK_PAUSE_MS = 1_000;
-/** What a wall clock that never jumped shows at simulated time 0, in milliseconds since the Unix epoch. */
+/** True wall-clock time at simulated time 0, in milliseconds since the Unix epoch. */
 export const WALL_EPOCH_MS = 1_700_000_000_000;
 
 export interface ProcessOptions {
   readonly id: BrokerId;
   readonly brokers: readonly BrokerId[];
-  /** Those that the cluster was begun with; empty for one that joins. */
+  /** Initial brokers of the cluster. Empty for a broker that joins an existing cluster. */
   readonly bootstrap: readonly BrokerId[];
   readonly snapshotSpacing: SnapshotSpacing | undefined;
-  /** Undefined for the default. */
+  /** Leader balancing settings. Undefined selects the production default. */
   readonly leaderBalance: LeaderBalance | undefined;
-  /** Highest feature level that this life knows. */
+  /** Highest feature level that this process supports. */
   readonly featureLevel: number;
-  /** Counts the lives of this broker, from 1. */
+  /** Number of times that this broker has been started, including this start. */
   readonly life: number;
   readonly disk: SimDisk;
   readonly network: Network;
   readonly scheduler: Scheduler;
   readonly random: Random;
-  /** What the clock of this machine is ahead of the simulated time. */
+  /** Offset of this machine's monotonic clock from the simulated time. */
   readonly clockAheadMs: number;
-  /** UUID for a fresh disk. */
+  /** Generates the incarnation for a new data directory. */
   readonly newUuid: () => string;
-  /** an injected bug; undefined for production code as it is. */
+  /** Bug to inject. Undefined runs the production code unmodified. */
   readonly bug: InjectedBug | undefined;
-  /** The disk's content was read back; before anything acts on it. */
+  /** Called after journal recovery, before the broker uses the recovered state. */
   readonly onRecovered: (process: SimProcess, groups: ReadonlyMap<GroupId, RecoveredGroup>) => void;
-  /** It could not start, or has failed. */
+  /** Called when the broker fails to start or stops with a fatal error. */
   readonly onFatal: (process: SimProcess, error: BellwetherError) => void;
 }
 
@@ -91,7 +91,7 @@ export class SimProcess implements Owner {
   readonly options: ProcessOptions;
   readonly id: BrokerId;
   state: 'running' | 'paused' | 'dead' = 'running';
-  /** Undefined until the journal has been recovered. */
+  /** The broker, or undefined until the journal has been recovered. */
   broker: Broker | undefined;
   incarnation = '';
   failure: BellwetherError | undefined;
@@ -99,7 +99,7 @@ export class SimProcess implements Owner {
   #pausedMs = 0;
   #pausedAtMs = 0;
   #held: (() => void)[] = [];
-  /** What the clock showed at `#readAtMs`, and how fast it has run since. */
+  /** Value of the monotonic clock at `#readAtMs`. The clock has advanced at `#rate` since then. */
   #readMs: number;
   #readAtMs: number;
   #rate = 1;
@@ -113,12 +113,12 @@ export class SimProcess implements Owner {
     this.#bootedMs = options.scheduler.nowMs;
   }
 
-  /** It runs, or is paused. */
+  /** Whether the process is running or paused, and has not failed. */
   get isUp(): boolean {
     return this.state !== 'dead' && this.failure === undefined;
   }
 
-  /** How long it has run, pauses left out. */
+  /** Running time of the process, excluding pauses. */
   get activeMs(): number {
     const { nowMs } = this.options.scheduler;
     return (this.state === 'paused' ? this.#pausedAtMs : nowMs) - this.#bootedMs - this.#pausedMs;
@@ -128,7 +128,7 @@ export class SimProcess implements Owner {
     return this.#clockMs - this.options.scheduler.nowMs;
   }
 
-  /** What the wall clock is ahead of one that never jumped. */
+  /** Offset of the process's wall clock from the true time. */
   get wallAheadMs(): number {
     return this.#wallAheadMs;
   }
@@ -147,7 +147,7 @@ export class SimProcess implements Owner {
     this.#pausedAtMs = this.options.scheduler.nowMs;
   }
 
-  /** All that came due meanwhile happens now, in order. */
+  /** Resumes a paused process. Events that became due during the pause run immediately, in order. */
   resume(): void {
     if (this.state !== 'paused') return;
     this.state = 'running';
@@ -157,13 +157,15 @@ export class SimProcess implements Owner {
     for (const run of held) this.options.scheduler.after(0, this, run);
   }
 
-  /** The monotonic clock leaps forward, the wall clock to wherever it likes; timers stay as they are. */
+  /**
+   * Moves the monotonic clock forward and shifts the wall clock in either direction. Pending timers are unaffected.
+   */
   jumpClock(forwardMs: number, wallMs: number): void {
     this.#readMs += forwardMs;
     this.#wallAheadMs += wallMs;
   }
 
-  /** The monotonic clock runs faster or slower from now on, and timers with it. */
+  /** Sets the rate of the monotonic clock, which also applies to new timers. */
   drift(rate: number): void {
     this.#readMs = this.#clockMs;
     this.#readAtMs = this.options.scheduler.nowMs;
@@ -177,7 +179,7 @@ export class SimProcess implements Owner {
     this.options.network.detach(this);
   }
 
-  /** Starts the broker on what its disk holds. */
+  /** Starts the broker from the contents of its disk. */
   async boot(): Promise<void> {
     try {
       await this.#boot();

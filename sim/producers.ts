@@ -1,6 +1,6 @@
 /**
- * Producers of a simulated cluster. Plain ones give a batch up when its fate is unknown; idempotent ones send
- * it again, to whoever may lead, and now and then an echo of it that arrives at any time (I22).
+ * Simulated producers. A non-idempotent producer abandons a batch whose outcome is unknown. An idempotent producer
+ * retries the batch, and sometimes also sends a delayed duplicate to a random broker (I22).
  */
 
 import { BellwetherError } from '../src/errors/bellwether-error.js';
@@ -16,31 +16,34 @@ import type { Random } from './random.js';
 
 export const TOPIC = 'orders';
 const PRODUCE_TIMEOUT_MS = 1_000;
-/** Attempts of a plain producer, all but the last of them certainly not applied. */
+/** Maximum number of attempts for a non-idempotent producer, which retries only after a NOT_APPLIED outcome. */
 const ATTEMPTS_MAX = 8;
-/** Attempts of an idempotent one. */
+/** Maximum number of attempts for an idempotent producer. */
 const IDEMPOTENT_ATTEMPTS_MAX = 40;
 const RETRY_PAUSE_MS = 20;
-/** Of this many records in a row one has no time, and each other one is older by a step than the one before it. */
+/**
+ * Length of the cycle of record timestamps. One record in each cycle has no timestamp, and each of the others is
+ * `AGE_STEP_MS` older than the previous one.
+ */
 const AGES = 8;
 const AGE_STEP_MS = 500;
 const ECHO_CHANCE = 0.1;
-/** Mean time for which an echo is under way. */
+/** Mean delay of a duplicate batch. */
 const ECHO_MS = 400;
 
-/** An idempotent producer, with one batch in flight at a time. */
+/** State of an idempotent producer, which has at most one batch in flight. */
 interface Identity {
   readonly id: number;
   epoch: number;
-  /** By partition: the sequence of the next record. */
+  /** Next sequence number, by partition. */
   sequences: Map<number, number>;
 }
 
-/** What became of the attempts to send one batch. */
+/** Result of all attempts to send one batch. */
 interface Fate {
   outcome: SendOutcome;
   baseOffset: number | undefined;
-  /** Some attempt may be applied yet, or was. */
+  /** Whether any attempt has an unknown outcome, so that the batch may have been or may still be appended. */
   isUnsure: boolean;
 }
 
@@ -51,7 +54,7 @@ export class Producers {
   readonly #history: Operation[];
   readonly #paddingBytesMax: number;
   readonly #onDefect: (error: unknown) => void;
-  /** By process. */
+  /** Idempotent producer state, by client number. */
   readonly #identities = new Map<number, Identity>();
   readonly #ids = new Set<number>();
   #nextValue = 1;
@@ -73,12 +76,12 @@ export class Producers {
     this.#onDefect = onDefect;
   }
 
-  /** Nothing is sent again from now on, but what plain producers send. */
+  /** Stops the retries of idempotent producers. Non-idempotent producers can still send. */
   stop(): void {
     this.#stopped = true;
   }
 
-  /** Makes a process an idempotent producer. False when that did not succeed; it may be tried again. */
+  /** Obtains a producer ID for a client, which makes it idempotent. Resolves with false if the request fails. */
   async identify(process: number, brokers: readonly BrokerId[]): Promise<boolean> {
     if (this.#identities.has(process)) return true;
     try {
@@ -87,7 +90,7 @@ export class Producers {
         PRODUCE_TIMEOUT_MS,
         (service, caller, options) => service.initProducer(caller, {}, options),
       );
-      holds(!this.#ids.has(id), 'I22', 'a producer id is given away once', { id });
+      holds(!this.#ids.has(id), 'I22', 'a producer ID must be allocated only once', { id });
       this.#ids.add(id);
       this.#identities.set(process, { id, epoch: 0, sequences: new Map() });
       return true;
@@ -98,8 +101,8 @@ export class Producers {
   }
 
   /**
-   * Produces one to three new values as one batch. Resolves with true once they are acknowledged.
-   * @param brokers Whom to ask while the leader is not known.
+   * Produces one to three new values in one batch. Resolves with true if the batch was acknowledged.
+   * @param brokers Brokers to try while the leader is unknown.
    */
   async send(process: number, partition: number, brokers: readonly BrokerId[]): Promise<boolean> {
     const values = Array.from({ length: 1 + this.#random.below(3) }, () => this.#nextValue++);
@@ -148,7 +151,12 @@ export class Producers {
         const { reason, outcome, leaderHint } = error;
         const isRefused = reason === 'OUT_OF_ORDER_SEQUENCE' || reason === 'FENCED_PRODUCER';
         const facts = { partition, values, message: error.message };
-        holds(!isRefused, 'I22', 'the only batch in flight of a producer is the next', facts);
+        holds(
+          !isRefused,
+          'I22',
+          "a producer's only in-flight batch must not be rejected as out of order or fenced",
+          facts,
+        );
         if (outcome !== 'NOT_APPLIED') fate.isUnsure = true;
         if (fate.isUnsure) fate.outcome = 'unknown';
         if (outcome !== 'NOT_APPLIED' && !isIdempotent) return fate;
@@ -159,7 +167,10 @@ export class Producers {
     return fate;
   }
 
-  /** The same batch once more, late: it is appended, or answered as it was, or refused; never twice there. */
+  /**
+   * Sends a delayed duplicate of a batch. The broker may append, deduplicate or reject it, but must not store it
+   * twice.
+   */
   async #echo(partition: number, values: readonly number[], batch: Uint8Array, to: BrokerId): Promise<void> {
     await this.#port.sleep(this.#random.exponential(ECHO_MS));
     if (this.#stopped) return;
@@ -194,7 +205,10 @@ export class Producers {
   }
 }
 
-/** Times of records need not rise, and need not be: drawn from the value, so that a seed draws nothing for it. */
+/**
+ * Returns a record timestamp, which may be out of order or absent (-1). It is derived from the value so that it
+ * consumes no random numbers.
+ */
 function timeOf(value: number, nowMs: number): number {
   const nth = value % AGES;
   return nth === 0 ? -1 : nowMs - nth * AGE_STEP_MS;
@@ -204,7 +218,10 @@ function producerOf({ id, epoch, sequences }: Identity, partition: number): Batc
   return { id, epoch, baseSequence: sequences.get(partition) ?? 0 };
 }
 
-/** A batch that is given up, and may be there, is followed by the next epoch; one that is not, by another. */
+/**
+ * Updates the producer state after a send. Success advances the sequence number, and an unknown outcome bumps the
+ * producer epoch. After a definite failure, the next batch reuses the sequence number.
+ */
 function settle(identity: Identity, partition: number, count: number, { outcome, isUnsure }: Fate): void {
   if (outcome === 'ok') {
     identity.sequences.set(partition, (identity.sequences.get(partition) ?? 0) + count);

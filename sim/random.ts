@@ -1,16 +1,19 @@
-/** The one source of chance of a simulated run: everything in it is drawn from here. */
+/** The seeded pseudorandom number generator that supplies all randomness in a simulated run. */
 
 const UINT32 = 0x1_0000_0000;
 const WARM_UP_DRAWS = 12;
 
-/** sfc32 by Chris Doty-Humphrey (PractRand), its state filled by SplitMix32 from the seed. Not for secrets. */
+/**
+ * The sfc32 generator by Chris Doty-Humphrey (PractRand), seeded with SplitMix32. It is not cryptographically
+ * secure.
+ */
 export class Random {
   #a: number;
   #b: number;
   #c: number;
   #counter = 1;
 
-  /** @param seed Any integer; the low 53 bits count. */
+  /** @param seed Any integer. Only the low 53 bits are used. */
   constructor(seed: number) {
     let state = (seed ^ Math.floor(seed / UINT32)) | 0;
     const split = (): number => {
@@ -27,7 +30,7 @@ export class Random {
     for (let i = 0; i < WARM_UP_DRAWS; i++) this.uint32();
   }
 
-  /** Uniform in [0, 2^32). */
+  /** Returns a uniformly distributed integer in [0, 2^32). */
   uint32(): number {
     const drawn = (((this.#a + this.#b) | 0) + this.#counter) | 0;
     this.#counter = (this.#counter + 1) | 0;
@@ -38,17 +41,17 @@ export class Random {
     return drawn >>> 0;
   }
 
-  /** Uniform in [0, 1). */
+  /** Returns a uniformly distributed number in [0, 1). */
   next(): number {
     return this.uint32() / UINT32;
   }
 
-  /** Integer in [0, bound). */
+  /** Returns a uniformly distributed integer in [0, bound). */
   below(bound: number): number {
     return Math.floor(this.next() * bound);
   }
 
-  /** Uniform in [from, to). */
+  /** Returns a uniformly distributed number in [from, to). */
   between(from: number, to: number): number {
     return from + this.next() * (to - from);
   }
@@ -57,24 +60,24 @@ export class Random {
     return this.next() < probability;
   }
 
-  /** Exponentially distributed with this mean. */
+  /** Returns an exponentially distributed number with the given mean. */
   exponential(mean: number): number {
     return -Math.log(1 - this.next()) * mean;
   }
 
-  /** One of `list`, which must not be empty. */
+  /** Returns a random element of `list`, which must not be empty. */
   pick<T>(list: readonly T[]): T {
     const picked = list[this.below(list.length)];
-    if (picked === undefined) throw new RangeError('nothing to pick from');
+    if (picked === undefined) throw new RangeError('cannot pick from an empty list');
     return picked;
   }
 
-  /** A source of its own, so that what one part draws does not change what another one draws. */
+  /** Returns an independent generator, so that one component's use of random numbers does not affect another's. */
   fork(): Random {
     return new Random(this.uint32() * 0x20_0000 + (this.uint32() & 0x1f_ffff));
   }
 
-  /** A UUID of version 4. */
+  /** Returns a version 4 UUID. */
   uuid(): string {
     const hex = (digits: number): string =>
       (this.uint32() >>> (32 - 4 * digits)).toString(16).padStart(digits, '0');

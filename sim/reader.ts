@@ -1,4 +1,7 @@
-/** Reads of a partition's end and of committed offsets that must miss nothing acknowledged before (I18). */
+/**
+ * Reads end offsets and committed offsets, and checks that the results reflect all earlier acknowledged writes
+ * (I18).
+ */
 
 import { BellwetherError } from '../src/errors/bellwether-error.js';
 import type { BrokerId } from '../src/raft/types.js';
@@ -19,7 +22,7 @@ export class Reader {
     this.#topic = topic;
   }
 
-  /** Asks one broker for the latest offset, which is linearizable. */
+  /** Requests a partition's latest offset from a broker, and checks that the result is linearizable. */
   async latest(via: BrokerId, partition: number): Promise<void> {
     const before = this.#safety.knownEnd(partition);
     const request = { topic: this.#topic, partition, at: 'latest' } as const;
@@ -29,7 +32,7 @@ export class Reader {
     if (listed !== undefined) this.#safety.listed(partition, before, listed.offset, listed.term);
   }
 
-  /** The committed offset as one broker tells it; undefined when it does not answer. */
+  /** Fetches and checks a partition's committed offset. Resolves with undefined if the request fails. */
   async committed(via: BrokerId, partition: number): Promise<{ offset: number | undefined } | undefined> {
     const before = this.#safety.committedOffset(partition);
     const partitions = [{ topic: this.#topic, partition }];

@@ -1,4 +1,4 @@
-/** Changes how much of the topic is kept, while records are written and deleted: brokers delete by it then. */
+/** Changes the topic's retention limits while clients produce and delete records. */
 
 import { UNLIMITED } from '../src/cluster/topic-config.js';
 import { BellwetherError } from '../src/errors/bellwether-error.js';
@@ -7,16 +7,18 @@ import type { Random } from './random.js';
 import type { World } from './world.js';
 
 const TIMEOUT_MS = 2_000;
-/** Bytes of record batches: from a few of them to more than a run writes. */
+/** Range of `retention_bytes`, from a few batches to more than a run writes to a partition. */
 const KEPT_BYTES_MIN = 200;
 const KEPT_BYTES_MAX = 20_000;
-/** From what the records of the last second are, to more than a run takes: then only a clock that jumped deletes. */
+/**
+ * Range of `retention_ms`. The maximum is longer than a run, so only a clock jump can expire records at that value.
+ */
 const KEPT_MS_MIN = 1_000;
 const KEPT_MS_MAX = 40_000;
 const SEGMENT_BYTES_MIN = 1_048_576;
 const SEGMENT_BYTES_MAX = 4 * SEGMENT_BYTES_MIN;
 
-/** Asks any broker, once. The checkers know of it before anybody else does. */
+/** Sends one config change to a random broker, after reporting the new limits to the checkers. */
 export async function alterRetention(world: World, random: Random): Promise<void> {
   const kept = random.chance(0.3) ? UNLIMITED : Math.floor(random.between(KEPT_BYTES_MIN, KEPT_BYTES_MAX));
   const segmentBytes = Math.floor(random.between(SEGMENT_BYTES_MIN, SEGMENT_BYTES_MAX));

@@ -1,16 +1,19 @@
 /**
- * The simulated time: one queue of events, ordered by time and then by insertion. Between two events
- * everything that waits only for promises comes to rest, so the order of all that happens is fixed.
+ * The discrete-event scheduler that drives simulated time. Events are ordered by time and then by insertion. All
+ * microtasks run between events, so the execution order is deterministic.
  */
 
-/** Whose event it is: a process may be paused, which holds its events, or dead, which drops them. */
+/**
+ * The process that an event belongs to. A paused owner's events are deferred, and a dead owner's events are
+ * dropped.
+ */
 export interface Owner {
   readonly state: 'running' | 'paused' | 'dead';
-  /** Takes an event that came due during the pause. */
+  /** Defers an event that became due while the owner was paused. */
   hold(run: () => void): void;
 }
 
-/** The world outside: the network, the faults, the clients. */
+/** Owner of the events that belong to no broker process: the network, the faults and the clients. */
 export const OUTSIDE: Owner = { state: 'running', hold: () => undefined };
 
 interface Event {
@@ -24,11 +27,11 @@ export class Scheduler {
   #nowMs = 0;
   #sequence = 0;
   #events = 0;
-  /** A binary heap by `isBefore`. */
+  /** Pending events, in a binary heap ordered by `isBefore`. */
   readonly #heap: Event[] = [];
   readonly #afterEvent: (owner: Owner) => void;
 
-  /** @param afterEvent Called when an event and all that follows from it at once has happened. */
+  /** @param afterEvent Called after each event and all the microtasks that it triggered have run. */
   constructor(afterEvent: (owner: Owner) => void) {
     this.#afterEvent = afterEvent;
   }
@@ -37,12 +40,12 @@ export class Scheduler {
     return this.#nowMs;
   }
 
-  /** Events that have happened. */
+  /** Number of events executed so far. */
   get events(): number {
     return this.#events;
   }
 
-  /** Runs `run` as an event of `owner`, `delayMs` from now. The returned function cancels. */
+  /** Schedules `run` as an event of `owner` after `delayMs`. Returns a function that cancels the event. */
   after(delayMs: number, owner: Owner, run: () => void): () => void {
     const event: Event = {
       atMs: this.#nowMs + Math.max(0, delayMs),
@@ -57,9 +60,11 @@ export class Scheduler {
     };
   }
 
-  /** Lets time pass up to `endMs`, or until `isDone`, which is asked after every event. */
+  /**
+   * Runs events until the time reaches `endMs` or until `isDone`, which is checked after every event, returns true.
+   */
   async runUntil(endMs: number, isDone: () => boolean = () => false): Promise<void> {
-    // A tick that is asked for outside of any promise comes before the promises that wait.
+    // Enter a microtask first. Outside one, a `process.nextTick` callback would run before the pending microtasks.
     await Promise.resolve();
     await settled();
     while (!isDone()) {
@@ -124,7 +129,7 @@ function isBefore(a: Event, b: Event): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.sequence < b.sequence);
 }
 
-/** Resolves after everything that waits for promises only: Node runs ticks when no microtask is left. */
+/** Resolves after the microtask queue has drained, which is when Node runs `process.nextTick` callbacks. */
 function settled(): Promise<void> {
   return new Promise((resolve) => {
     process.nextTick(resolve);

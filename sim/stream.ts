@@ -1,19 +1,22 @@
-/** One connection that a broker opened to another: in order both ways, and lost as a whole. */
+/**
+ * A simulated connection between two brokers. It preserves order in both directions, and a reset drops all messages
+ * in flight.
+ */
 
 import type { PeerEvents } from '../src/broker/base/peer-port.js';
 import type { BrokerId } from '../src/raft/types.js';
 import { OUTSIDE } from './scheduler.js';
 import type { Connection, Endpoint, StreamKind, Wires } from './wires.js';
 
-/** Mean delay of what arrives behind the end of its connection. */
+/** Mean delay of a message that is delivered after its connection was reset. */
 const LATE_MS = 300;
 
-/** One direction. */
+/** One direction of the connection. */
 interface Lane {
   readonly from: BrokerId;
   readonly to: BrokerId;
   lastMs: number;
-  /** What has arrived at a cut, in order. */
+  /** Messages blocked by a cut link, in order. */
   waiting: (() => void)[];
 }
 
@@ -24,9 +27,9 @@ export class Stream implements Connection {
   readonly #network: Wires;
   readonly #forth: Lane;
   readonly #back: Lane;
-  /** Nothing is delivered any more. */
+  /** Whether the connection was reset. */
   #broken = false;
-  /** Word that one end is gone has reached the other. */
+  /** Whether one endpoint has received the other's close notification. */
   #ended = false;
 
   constructor(kind: StreamKind, dialler: Endpoint, listener: Endpoint, network: Wires) {
@@ -44,20 +47,20 @@ export class Stream implements Connection {
   }
 
   /**
-   * True when there is nothing left to open. The answer to a dial travels beside the stream and may be overtaken
-   * by its end, which in gRPC comes behind it: an end that came first must count all the same.
+   * Whether the stream was reset or closed. The simulated connect response travels separately and can arrive after
+   * the close notification, unlike in gRPC, so the connecting side must check this before it uses the stream.
    */
   get isOver(): boolean {
     return this.#broken || this.#ended;
   }
 
-  /** Sends from one end to the other; `receive` runs at the far end, if the stream still is. */
+  /** Sends a message from the endpoint `by`. `receive` runs at the other endpoint if the stream is still open. */
   send(by: Endpoint, receive: (events: PeerEvents) => void): void {
     const far = by === this.dialler ? this.listener : this.dialler;
     this.#transmit(by, () => {
       const { scheduler, dark } = this.#network;
       if (far.events === undefined && !dark.has(far.process.id)) {
-        // The machine is there, but knows no such connection.
+        // The remote machine is up but its broker is not running, so the connection is reset.
         scheduler.after(0, by.process, () => by.streamEnded(this));
       }
       scheduler.after(0, far.process, () => {
@@ -69,7 +72,10 @@ export class Stream implements Connection {
     });
   }
 
-  /** One end is gone, after all that it has sent; a machine that is off says nothing. */
+  /**
+   * Closes the stream from the endpoint `by`, after the messages already sent. A powered-off machine sends no
+   * notification.
+   */
   end(by: Endpoint, tells: boolean): void {
     const far = by === this.dialler ? this.listener : this.dialler;
     if (tells) {
@@ -81,13 +87,16 @@ export class Stream implements Connection {
       });
       return;
     }
-    // The far end learns by its heartbeats, or when the machine is on again and knows no such connection.
+    // The peer detects the loss by heartbeat timeout, or by a connection reset when the machine is powered on
+    // again.
     this.#network.whenLit(by.process.id, () => {
       this.#network.scheduler.after(0, far.process, () => far.streamEnded(this));
     });
   }
 
-  /** Both ends lose it, each in its own time, with all that is on the way. */
+  /**
+   * Resets the connection and drops the messages in flight. Each endpoint is notified after its own random delay.
+   */
   reset(): void {
     if (this.#broken) return;
     this.#broken = true;
@@ -97,7 +106,10 @@ export class Stream implements Connection {
     }
   }
 
-  /** Heartbeats have no number that outlives their stream; nothing of Raft rides on them. */
+  /**
+   * Whether messages can arrive after a reset. Heartbeats never do, because their sequence numbers are valid only
+   * within one stream and they carry no Raft messages.
+   */
   get #deliversStale(): boolean {
     return this.kind === 'data' && this.#network.deliversStale;
   }
@@ -135,7 +147,10 @@ export class Stream implements Connection {
     for (const arrive of waiting) this.#arrive(lane, arrive);
   }
 
-  /** What was on the way arrives after all, when newer connections, or lives of the sender, have spoken. */
+  /**
+   * Delivers a message from a reset connection late, so that it can arrive after messages from a newer connection
+   * or process.
+   */
   #deliverLate(lane: Lane, arrive: () => void): void {
     const network = this.#network;
     network.scheduler.after(network.random.exponential(LATE_MS), OUTSIDE, () => {

@@ -1,9 +1,9 @@
-/** What many runs covered, added up. */
+/** Aggregates the coverage statistics of many runs. */
 
 import { FAULTS } from './faults.js';
 import type { RunReport } from './swarm.js';
 
-/** Upper ends of the bars of the failover histogram, in simulated milliseconds. */
+/** Upper bounds of the failover histogram buckets, in simulated milliseconds. */
 const BARS_MS = [20, 50, 100, 200, 400, 800, 1_600, 3_200, Infinity];
 
 export class Summary {
@@ -17,7 +17,7 @@ export class Summary {
     this.#reports.push(report);
   }
 
-  /** @param cpuMs Processor time of all threads. */
+  /** @param cpuMs Total CPU time of all threads. */
   lines(wallMs: number, cpuMs: number): string[] {
     const sum = (of: (report: RunReport) => number): number =>
       this.#reports.reduce((total, report) => total + of(report), 0);
@@ -28,25 +28,25 @@ export class Summary {
     const failed = this.#reports.filter(({ failure }) => failure !== undefined).length;
     return [
       `seeds ${String(this.seeds)}, failed ${String(failed)}`,
-      `virtual hours ${(virtualMs / 3_600_000).toFixed(2)}`,
+      `simulated hours ${(virtualMs / 3_600_000).toFixed(2)}`,
       `faults injected ${String(total)}: ${faults.join(', ')}`,
-      `elections ${String(sum(({ elections }) => elections))}, moved on request ${String(sum(({ moves }) => moves))}`,
+      `elections ${String(sum(({ elections }) => elections))}, requested failovers ${String(sum(({ moves }) => moves))}`,
       `acknowledged records checked ${String(sum(({ acknowledgedRecords }) => acknowledgedRecords))}`,
-      `commits of members of consumer groups checked ${String(sum(({ groupCommits }) => groupCommits))}, ` +
-        `most groups in one partition ${String(most(({ crowd }) => crowd))}`,
-      `cleaned segments of compacted topics ${String(sum(({ cleanedSegments }) => cleanedSegments))}`,
+      `group member offset commits checked ${String(sum(({ groupCommits }) => groupCommits))}, ` +
+        `max consumer groups on one partition ${String(most(({ crowd }) => crowd))}`,
+      `segments compacted by the log cleaner ${String(sum(({ cleanedSegments }) => cleanedSegments))}`,
       `events ${String(sum(({ events }) => events))}, messages ${String(sum(({ messages }) => messages))}`,
       ...this.#failovers(),
-      `longest lead with a disk that did not answer ${most(({ stalledLeadMs }) => stalledLeadMs).toFixed(0)} ms`,
-      `most places that one search of a leader went back ${String(most(({ refusalsMost }) => refusalsMost))}`,
-      `wall seconds ${(wallMs / 1_000).toFixed(1)}, virtual/wall ${(virtualMs / wallMs).toFixed(1)}, ` +
-        `of processor time ${(virtualMs / cpuMs).toFixed(1)}`,
+      `max time as leader with a pending fsync ${most(({ stalledLeadMs }) => stalledLeadMs).toFixed(0)} ms`,
+      `max rejected probes to find a follower's match index ${String(most(({ refusalsMost }) => refusalsMost))}`,
+      `wall-clock seconds ${(wallMs / 1_000).toFixed(1)}, simulated/wall-clock time ${(virtualMs / wallMs).toFixed(1)}, ` +
+        `simulated/CPU time ${(virtualMs / cpuMs).toFixed(1)}`,
     ];
   }
 
   #failovers(): string[] {
     const times = this.#reports.flatMap(({ failoverMs }) => [...failoverMs]).sort((a, b) => a - b);
-    if (times.length === 0) return ['no leader died'];
+    if (times.length === 0) return ['no failovers after a leader failure'];
     const at = (share: number): string => (times[Math.floor(share * (times.length - 1))] ?? 0).toFixed(1);
     const bars = BARS_MS.map((end, i) => {
       const start = BARS_MS[i - 1] ?? 0;
@@ -54,7 +54,7 @@ export class Summary {
       return `${end === Infinity ? `from ${String(start)}` : `below ${String(end)}`}: ${String(count)}`;
     });
     return [
-      `failovers ${String(times.length)}, from the leader's death to the next commit: ` +
+      `failovers ${String(times.length)}, time from leader failure to the next commit: ` +
         `p50 ${at(0.5)} ms, p99 ${at(0.99)} ms, max ${at(1)} ms`,
       `  ${bars.join(', ')}`,
     ];

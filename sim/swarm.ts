@@ -1,6 +1,6 @@
 /**
- * One run from one seed. The seed draws the cluster, the load and which faults are on and how hard. First
- * safety under fire; then the faults stop, and the cluster must come to rest and serve within a bound.
+ * Executes one run. The seed determines the cluster, the workload and the faults. The fault phase checks safety.
+ * The faults then stop, and the cluster must converge and serve requests within a time limit.
  */
 
 import { OUTSIDE } from './scheduler.js';
@@ -24,34 +24,39 @@ import { Random } from './random.js';
 import { World } from './world.js';
 import { DamagedSegmentError } from '../src/storage/format/damaged-segment-error.js';
 
-/** How long it burns, in simulated time. */
+/** Default duration of the fault phase, in simulated time. */
 const FIRE_MS = 20_000;
-/** Within this time after the last fault there is one leader per group, and all replicas are equal. */
+/** Maximum time after the fault phase for every Raft group to have one leader and identical replicas. */
 const REST_MS_MAX = 15_000;
-/** Longest time in which every call of a client must have been answered. */
+/** Maximum time to wait for the responses to outstanding client requests. */
 const ANSWER_MS_MAX = 6_000;
-/** How often a committed offset is asked for in the end before it counts as unreadable. */
+/** Maximum number of attempts to fetch a committed offset at the end of a run. */
 const OFFSET_QUESTIONS_MAX = 3;
 const ASK_AGAIN_MS = 100;
-/** Stretches of one group that may be damaged in the end, and how long it takes to mend one. */
+/**
+ * Maximum number of corrupt ranges to repair in one Raft group at the end of a run, and the time allowed for each.
+ */
 const MENDS_MAX = 20;
 const MEND_MS = 100;
-/** Number of the first client that reads everything at the end, one for each broker. */
+/** First client number of the final readers. There is one reader for each broker. */
 const FINAL_READER = 2_000;
-/** Number of the first client that writes once all is healed, one for each partition. */
+/** First client number of the final producers. There is one producer for each partition. */
 const FINAL_WRITER = 1_000;
 
 export interface RunOptions {
   readonly seed: number;
   readonly bug?: InjectedBug | undefined;
   readonly print?: ((line: string) => void) | undefined;
-  /** Duration of the first phase, in simulated time. */
+  /** Duration of the fault phase, in simulated time. */
   readonly fireMs?: number | undefined;
-  /** Faults instead of those that the seed draws. */
+  /** Fault plan to use instead of the one derived from the seed. */
   readonly plan?: FaultPlan | undefined;
-  /** Nobody moves leaders, deletes topics, or loses single messages. */
+  /**
+   * Whether to disable requested leader moves, topic churn, the consumer group workloads, and message loss and
+   * duplication.
+   */
   readonly calm?: boolean | undefined;
-  /** Whether there is a compacted topic; left out, the seed says so. */
+  /** Whether to run the compacted topic workload. By default, the seed decides. */
   readonly keyed?: boolean | undefined;
 }
 
@@ -66,19 +71,19 @@ export interface RunReport {
   readonly elections: number;
   readonly moves: number;
   readonly acknowledgedRecords: number;
-  /** Commits of members of consumer groups that were acknowledged. */
+  /** Number of acknowledged offset commits from consumer group members. */
   readonly groupCommits: number;
-  /** Consumer groups of a crowd whose commit was acknowledged. */
+  /** Number of consumer groups in the many-groups workload whose commit was acknowledged. */
   readonly crowd: number;
-  /** Segments of a compacted topic that have been cleaned, of all replicas in the end. */
+  /** Number of compacted segments across all replicas at the end of the run. */
   readonly cleanedSegments: number;
   readonly operations: number;
   readonly faults: ReadonlyMap<Fault, number>;
-  /** From the death of a leader to the next commit of its group, in simulated milliseconds. */
+  /** Times from a leader's death to its Raft group's next commit, in simulated milliseconds. */
   readonly failoverMs: readonly number[];
-  /** Longest time for which a broker led while its disk did not answer. */
+  /** Longest time for which a broker remained leader while an fsync was pending. */
   readonly stalledLeadMs: number;
-  /** Most refusals with which one follower answered one leader. */
+  /** Highest number of rejected probes in one search for a follower's match index. */
   readonly refusalsMost: number;
 }
 
@@ -98,11 +103,11 @@ class Run {
   readonly world: World;
   readonly #options: RunOptions;
   readonly #clients: Clients;
-  /** Undefined where nobody shares a topic out. */
+  /** Consumer group workload, if enabled. */
   readonly #sharers: GroupLoad | undefined;
-  /** Undefined where there are few consumer groups. */
+  /** Workload with thousands of consumer groups, if enabled. */
   readonly #crowd: Crowd | undefined;
-  /** Undefined where no topic is compacted. */
+  /** Compacted topic workload, if enabled. */
   readonly #keyed: KeyedTopic | undefined;
   #cleanedSegments = 0;
   readonly #faults: Faults;
@@ -123,8 +128,8 @@ class Run {
     if (hasGroups && drawsCrowd(seed)) this.#crowd = new Crowd(port, random.fork(), brokers, onDefect);
     if (hasGroups && drawsGroups(seed)) {
       const { partitions } = settings;
-      const options = { port, random: random.fork(), brokers, partitions, clients: this.#clients, onDefect };
-      this.#sharers = new GroupLoad(options);
+      const clients = this.#clients;
+      this.#sharers = new GroupLoad({ port, random: random.fork(), brokers, partitions, clients, onDefect });
     }
     const isKeyed = options.keyed ?? (bug === undefined && drawsKeyed(seed));
     if (isKeyed) this.#keyed = new KeyedTopic(port, new Random(seed), brokers, onDefect);
@@ -164,10 +169,12 @@ class Run {
     this.#checkCrowd();
     await this.#checkKeyed();
     const anomalies = checkHistory(this.#clients.livingHistory).anomalies;
-    holds(anomalies.length === 0, 'I1', 'the clients saw one log', { first: anomalies[0] });
+    holds(anomalies.length === 0, 'I1', 'the client history must be consistent with a single log', {
+      first: anomalies[0],
+    });
   }
 
-  /** Waits until every group is at rest (L1, I20), then compares its replicas (L2). */
+  /** Waits until every Raft group has converged (L1, I20), then compares its replicas (L2). */
   async #rest(): Promise<void> {
     let sinceEvents = 0;
     await this.world.run(REST_MS_MAX, () => {
@@ -182,7 +189,10 @@ class Run {
     for (const group of this.#groups()) await this.#checkEqual(group);
   }
 
-  /** What is damaged is mended once it was read. */
+  /**
+   * Compares the replicas of a Raft group. Reading a corrupt segment triggers its repair, so the comparison is
+   * retried.
+   */
   async #checkEqual(group: number): Promise<void> {
     const { committed, entries } = this.world.observer;
     const members = this.#membersOf(group);
@@ -205,7 +215,7 @@ class Run {
     return thoseAtRest(this.#replicasOf(group), this.#lost());
   }
 
-  /** Brokers whose disk is lost. */
+  /** Returns the brokers whose disk is lost. */
   #lost(): ReadonlySet<BrokerId> {
     const lost = this.world.machines.filter(({ lost: how }) => how !== undefined);
     return new Set(lost.map(({ id }) => id));
@@ -216,7 +226,7 @@ class Run {
     const missing = machines.filter(
       (machine) => takesPart(machine) && !live.some((one) => one.id === machine.id),
     );
-    if (missing.length > 0) return `L1: ${missing.map(({ id }) => id).join()} did not come up`;
+    if (missing.length > 0) return `L1: these brokers did not start: ${missing.map(({ id }) => id).join()}`;
     const lost = this.#lost();
     for (const group of this.#groups()) {
       const reason =
@@ -228,14 +238,14 @@ class Run {
     const entered = [...(newestBroker?.cluster.state.brokers.keys() ?? [])].sort();
     const expected = machines.filter(({ gone }) => !gone).map(({ id }) => id);
     if (entered.join() !== expected.sort().join())
-      return `L2: there are the brokers ${entered.join()} and the machines ${expected.join()}`;
+      return `L2: the registered brokers are ${entered.join()}, but should be ${expected.join()}`;
     const { operator } = this.#faults;
-    // What it does with other brokers may need one whose disk is lost, and that nobody replaces.
+    // A broker change can be blocked forever by a broker whose disk is lost and never replaced.
     if (operator.busy === 0 || lost.size > 0) return undefined;
     const statuses = [...(newestBroker?.cluster.state.brokers.values() ?? [])].map(
       ({ id, status }) => `${id} ${status}`,
     );
-    return `L2: the operator has not ended its work with the brokers ${statuses.join()}`;
+    return `L2: a broker change is still in progress; broker statuses: ${statuses.join()}`;
   }
 
   #astray(group: number): string | undefined {
@@ -244,7 +254,10 @@ class Run {
     return astray(group, this.#replicasOf(group), newestBroker.cluster.state);
   }
 
-  /** Groups that are not deleted, as one broker knows them; group 0's own rest makes that the same for all. */
+  /**
+   * Returns the Raft groups that are not deleted, according to the broker with the latest metadata. All brokers
+   * agree on them after the metadata group has converged.
+   */
   #groups(): number[] {
     const broker = this.world.newestBroker;
     const state = broker?.cluster.state;
@@ -261,15 +274,15 @@ class Run {
   async #settleCalls(): Promise<void> {
     const { world } = this;
     await world.run(ANSWER_MS_MAX);
-    // An operator that is at work on a broker whose disk is lost may have asked something just now.
+    // An operator that is blocked by a lost disk keeps retrying, so wait for a moment with no request in flight.
     await world.run(ANSWER_MS_MAX, () => world.port.unanswered === 0);
     const { unanswered } = world.port;
-    holds(unanswered === 0, 'I19', 'every call is answered', { unanswered });
+    holds(unanswered === 0, 'I19', 'every request must receive a response', { unanswered });
   }
 
   /**
-   * L3: each partition takes a new write, whichever of the brokers that take part is asked. One whose disk is lost
-   * stays down: a client whose few attempts all go there says nothing of the partition.
+   * Checks that every partition accepts a new write (L3). Brokers with a lost disk are excluded, because they stay
+   * down and a client could use up all its attempts on them.
    */
   async #write(): Promise<void> {
     const { partitions } = this.world.options;
@@ -283,10 +296,10 @@ class Run {
     }
     await this.world.run(ANSWER_MS_MAX, () => acknowledged.length === partitions);
     const ok = acknowledged.filter(Boolean).length;
-    holds(ok === partitions, 'L3', 'every partition takes a write', { ok, partitions });
+    holds(ok === partitions, 'L3', 'every partition must accept a write', { ok, partitions });
   }
 
-  /** I1 at the end: every replica serves every acknowledged record. */
+  /** Checks at the end of a run that every replica serves every acknowledged record (I1). */
   async #readBack(): Promise<void> {
     const { world } = this;
     let pending = 0;
@@ -306,7 +319,7 @@ class Run {
       }
     }
     await world.run(ANSWER_MS_MAX * 5, () => pending === 0);
-    holds(pending === 0, 'L3', 'every replica can be read', { pending });
+    holds(pending === 0, 'L3', 'every replica must be readable', { pending });
   }
 
   #checkCrowd(): void {
@@ -318,7 +331,7 @@ class Run {
     }
   }
 
-  /** I27, as a reader sees it. */
+  /** Checks that a consumer of the compacted topic gets the latest value for each key from every replica (I27). */
   async #checkKeyed(): Promise<void> {
     const { newestBroker, observer, port } = this.world;
     const group = newestBroker?.cluster.state.partition(KEYED_TOPIC, 0)?.group;
@@ -335,14 +348,14 @@ class Run {
           const lost = last.find(({ value, offset }) => value !== undefined && !offsets.has(offset));
           const facts = { broker, offset: lost?.offset };
           this.world.guard(() =>
-            holds(lost === undefined, 'I27', 'the last value of each key is read', facts),
+            holds(lost === undefined, 'I27', 'a consumer must receive the latest value for each key', facts),
           );
         },
         (error: unknown) => this.world.fail(error),
       );
     }
     await this.world.run(ANSWER_MS_MAX * 5, () => pending === 0);
-    holds(pending === 0, 'L3', 'every replica can be read', { pending, unanswered: port.unanswered });
+    holds(pending === 0, 'L3', 'every replica must be readable', { pending, unanswered: port.unanswered });
   }
 
   async #readAll(id: string, partition: number): Promise<void> {
@@ -355,10 +368,10 @@ class Run {
         for (const [offset, value] of more) found.set(offset, value);
         if (more.length === 0) break;
       } catch (error) {
-        // The first read may begin below what is left.
+        // The fetch offset may be below the log start offset.
         const first = error instanceof BellwetherError ? this.#clients.startOf(partition, error) : undefined;
         if (first === undefined || first <= start) throw error;
-        // Retention may take what was read already.
+        // Restart from the new log start offset, because retention may have deleted records that were already read.
         start = first;
         found.clear();
       }
@@ -366,13 +379,13 @@ class Run {
     const { safety } = this.world;
     safety.checkFinal(partition, id, start, found);
     let committed: { offset: number | undefined } | undefined;
-    // A connection that is reset late, when its link was mended, takes what was asked on it along: clients ask again.
+    // Retry, because a connection can be reset shortly after its link is restored, which fails the requests on it.
     for (let asked = 0; committed === undefined && asked < OFFSET_QUESTIONS_MAX; asked += 1) {
       if (asked > 0)
         await new Promise<void>((resolve) => this.world.scheduler.after(ASK_AGAIN_MS, OUTSIDE, resolve));
       committed = await this.#clients.committedOffset(id, partition);
     }
-    holds(committed !== undefined, 'L3', 'committed offsets can be read', { partition, broker: id });
+    holds(committed !== undefined, 'L3', 'committed offsets must be readable', { partition, broker: id });
     safety.checkFinalOffset(partition, id, committed.offset);
   }
 

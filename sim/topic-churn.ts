@@ -1,4 +1,4 @@
-/** A client that creates topics, writes to them and deletes them, all the time. */
+/** A client that continuously creates, produces to and deletes topics. */
 
 import { BellwetherError } from '../src/errors/bellwether-error.js';
 import type { BrokerId } from '../src/raft/types.js';

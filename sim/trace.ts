@@ -1,14 +1,16 @@
-/** What happened, line by line: the last lines of every run, and all of them when they are asked for. */
+/**
+ * The event trace of a run. It always retains the most recent lines, and prints every line if tracing is enabled.
+ */
 
 import type { Message } from '../src/raft/messages.js';
 
-/** Lines that are kept for a failure's report. */
+/** Number of lines retained for a failure report. */
 const LAST_LINES_MAX = 60;
 
 export class Trace {
   readonly #nowMs: () => number;
   readonly #print: ((line: string) => void) | undefined;
-  /** A ring; lines are put into words only when somebody reads them. */
+  /** Ring buffer of recent lines. Lines are formatted lazily. */
   readonly #last: { readonly atMs: number; readonly say: () => string }[] = [];
   #next = 0;
 
@@ -35,7 +37,7 @@ function worded(atMs: number, say: () => string): string {
   return `${atMs.toFixed(3).padStart(11)}  ${say()}`;
 }
 
-/** One message of a group in a few words. */
+/** Formats a Raft message for the trace. */
 export function describeMessage(message: Message): string {
   const { kind, term } = message;
   switch (kind) {
@@ -66,6 +68,6 @@ export function describeMessage(message: Message): string {
     case 'voteReply':
       return `${message.preVote ? 'pre-vote' : 'vote'} ${message.granted ? 'yes' : 'no'} t${String(term)} for t${String(message.requestedTerm)}`;
     case 'timeoutNow':
-      return `campaign now t${String(term)}`;
+      return `timeout-now t${String(term)}`;
   }
 }

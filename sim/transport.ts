@@ -1,6 +1,6 @@
 /**
- * A broker's end of the simulated network: the peer port, with the manners of the gRPC transport
- * (rpc/peer-stream.ts, rpc/peer-service.ts). Two streams to each peer, opened again whenever they break.
+ * Implements `PeerTransport` on the simulated network, with the behaviour of the gRPC transport in rpc/peers/. It
+ * keeps a data stream and a heartbeat stream open to each peer, and reconnects when they break.
  */
 
 import type {
@@ -29,7 +29,7 @@ import { Dial } from './dial.js';
 import { describeMessage } from './trace.js';
 import type { Connection, Endpoint, Machine, StreamKind, Wires } from './wires.js';
 
-/** A call under way. */
+/** A unary call in flight. */
 interface Call {
   readonly to: BrokerId;
   fail(error: BellwetherError): void;
@@ -40,10 +40,10 @@ export class SimTransport implements PeerTransport, Endpoint {
   events: PeerEvents | undefined;
   readonly #network: Wires;
   readonly #dials = new Map<BrokerId, Readonly<Record<StreamKind, Dial>>>();
-  /** Streams that peers have opened, as "kind peer". */
+  /** Inbound streams, keyed by "kind peer". */
   readonly #accepted = new Map<string, Connection>();
   readonly #calls = new Set<Call>();
-  /** How often each peer was disconnected, and what that number was when a stream was taken. */
+  /** Number of disconnects of each peer, and the value of that counter when each stream was registered. */
   readonly #disconnects = new Map<BrokerId, number>();
   readonly #takenAfter = new WeakMap<Connection, number>();
 
@@ -56,7 +56,7 @@ export class SimTransport implements PeerTransport, Endpoint {
     this.events = events;
   }
 
-  /** A machine is found by its name, wherever it is said to be. */
+  /** Opens both streams to a peer. The simulated network routes by broker ID and ignores addresses. */
   connect(peer: BrokerId): void {
     if (this.#dials.has(peer)) return;
     const dial = (kind: StreamKind): Dial => new Dial(kind, peer, this, this.#network);
@@ -94,7 +94,10 @@ export class SimTransport implements PeerTransport, Endpoint {
     return this.#disconnects.get(peer) ?? 0;
   }
 
-  /** Ends everything. @param tells False when the machine goes dark without a word. */
+  /**
+   * Closes all streams.
+   * @param notifiesPeer False if the machine lost power, in which case peers are not notified.
+   */
   close(tells: boolean): void {
     this.events = undefined;
     for (const dials of this.#dials.values()) {
@@ -105,7 +108,7 @@ export class SimTransport implements PeerTransport, Endpoint {
     this.#accepted.clear();
   }
 
-  /** All streams that this end has opened to the peer break. */
+  /** Resets all outbound streams to a peer. */
   resetStreams(peer: BrokerId): void {
     const dials = this.#dials.get(peer);
     dials?.data.stream?.reset();
@@ -118,7 +121,7 @@ export class SimTransport implements PeerTransport, Endpoint {
     return this.#accepted.get(`${stream.kind} ${stream.dialler.process.id}`) === stream;
   }
 
-  /** Learns that a stream is no more. */
+  /** Handles the notification that a stream has closed. */
   streamEnded(stream: Connection): void {
     if (!this.holds(stream)) return;
     if (stream.dialler !== this) {
@@ -128,13 +131,17 @@ export class SimTransport implements PeerTransport, Endpoint {
     const peer = stream.listener.process.id;
     if (stream.kind === 'heartbeat') {
       for (const call of [...this.#calls]) {
-        if (call.to === peer) call.fail(new BellwetherError('CONNECTION_LOST', `${peer} is lost`));
+        if (call.to === peer)
+          call.fail(new BellwetherError('CONNECTION_LOST', `connection to ${peer} was lost`));
       }
     }
     this.#dials.get(peer)?.[stream.kind].lost();
   }
 
-  /** Takes a peer's new stream, in place of an earlier one. @throws what `admit` throws. */
+  /**
+   * Accepts an inbound stream, which replaces the peer's previous stream of the same kind.
+   * @throws The error from `PeerEvents.admit` if the peer is rejected.
+   */
   accept(stream: Connection): void {
     const dialler = stream.dialler;
     if (dialler.events === undefined) return;
@@ -199,7 +206,7 @@ export class SimTransport implements PeerTransport, Endpoint {
   }
 
   submit(to: BrokerId, request: SubmitRequest, timeoutMs: number): Promise<SubmitResult> {
-    // The last offset that is stored wins, so a submission must not arrive a second time.
+    // Never duplicate a submit request, because a repeated offset commit could overwrite a newer one.
     return this.#call(to, timeoutMs, (events) => events.submitRequested(request, timeoutMs), 0);
   }
 
@@ -226,7 +233,7 @@ export class SimTransport implements PeerTransport, Endpoint {
     }
   }
 
-  /** A unary call: beside the streams in no order, and now and then twice. */
+  /** Makes a unary call. It is not ordered relative to the streams, and may be lost or duplicated. */
   #call<T>(
     to: BrokerId,
     timeoutMs: number,
@@ -248,7 +255,7 @@ export class SimTransport implements PeerTransport, Endpoint {
       const call: Call = { to, fail: (error) => finish(() => reject(error)) };
       this.#calls.add(call);
       const cancel = scheduler.after(timeoutMs, this.process, () =>
-        call.fail(new BellwetherError('REQUEST_TIMEOUT', `${to} has not answered`)),
+        call.fail(new BellwetherError('REQUEST_TIMEOUT', `request to ${to} timed out`)),
       );
       const answer = (settle: () => void): void => {
         if (random.chance(losses / 2)) return;

@@ -1,4 +1,4 @@
-/** What the parts of the simulated network know of each other, so that none of them needs the whole. */
+/** Interfaces between the components of the simulated network, which keep them from importing each other. */
 
 import type { InGroup, PeerEvents } from '../src/broker/base/peer-port.js';
 import type { Message } from '../src/raft/messages.js';
@@ -7,46 +7,54 @@ import type { Random } from './random.js';
 import type { Owner, Scheduler } from './scheduler.js';
 import type { Trace } from './trace.js';
 
-/** A process as the network sees it. */
+/** The view of a broker process that the network needs. */
 export interface Machine extends Owner {
   readonly id: BrokerId;
 }
 
 export type StreamKind = 'data' | 'heartbeat';
 
-/** One connection, opened by one end to the other. */
+/** A connection from one endpoint to another. */
 export interface Connection {
   readonly kind: StreamKind;
   readonly dialler: Endpoint;
   readonly listener: Endpoint;
-  /** Sends from one end to the other; `receive` runs at the far end, if the connection still is. */
+  /**
+   * Sends a message from the endpoint `by`. `receive` runs at the other endpoint if the connection is still open.
+   */
   send(by: Endpoint, receive: (events: PeerEvents) => void): void;
-  /** One end is gone; @param tells False when it went dark without a word. */
+  /**
+   * Closes the connection from the endpoint `by`.
+   * @param notifiesPeer False if the machine lost power, in which case the peer is not notified.
+   */
   end(by: Endpoint, tells: boolean): void;
 }
 
-/** A broker's end of the network. */
+/** A broker's network endpoint. */
 export interface Endpoint {
   readonly process: Machine;
-  /** Undefined before the broker runs, and after. */
+  /** The broker's event handlers. Undefined while the broker is not running. */
   readonly events: PeerEvents | undefined;
   holds(stream: Connection): boolean;
   streamEnded(stream: Connection): void;
   accept(stream: Connection): void;
-  /** This end uses the stream from now on. */
+  /** Records that this endpoint has started to use a stream. */
   taken(stream: Connection): void;
-  /** The peer was disconnected since the stream was taken: nothing on it arrives, however late. */
+  /**
+   * Returns whether the peer was disconnected after the stream was registered. Such a stream delivers no more
+   * messages.
+   */
   isCutOff(stream: Connection): boolean;
-  /** The peer was heard: a dial to it that waits need not. */
+  /** Reports that the peer is reachable, so that pending reconnects skip their backoff. */
   heard(peer: BrokerId): void;
-  /** Reports messages that leave for `to`. */
+  /** Reports outgoing Raft messages to the checkers and the trace. */
   note(to: BrokerId, messages: readonly InGroup<Message>[]): void;
 }
 
-/** Told of every message of a group that leaves a broker. */
+/** Callback for every Raft message that a broker sends. */
 export type MessageWatcher = (from: Machine, to: BrokerId, group: GroupId, message: Message) => void;
 
-/** The network, as its ends use it. */
+/** The network operations that endpoints and streams use. */
 export interface Wires {
   readonly scheduler: Scheduler;
   readonly random: Random;

@@ -1,4 +1,4 @@
-/** A simulated cluster: machines with their disks, processes that live and die on them, one network, one clock. */
+/** A simulated cluster: its machines, disks and broker processes, with a shared network and scheduler. */
 
 import { UNLIMITED } from '../src/cluster/topic-config.js';
 import type { Broker } from '../src/broker/broker.js';
@@ -22,18 +22,18 @@ import { OUTSIDE, Scheduler } from './scheduler.js';
 import { Trace } from './trace.js';
 import type { LeaderBalance } from '../src/broker/base/broker-options.js';
 
-/** How long the cluster may take to come up, in simulated time. */
+/** Maximum time for the cluster to start, in simulated time. */
 const START_MS_MAX = 10_000;
-/** How long it takes until a broker that was refused as too old is started with the later release. */
+/** Delay before a broker that was rejected as too old is restarted with the newer release. */
 const UPGRADE_MS = 200;
-/** Added to a run's seed for the draws of releases. */
+/** Offset added to the run's seed to seed the generator that selects releases. */
 const RELEASES_SEED = 0x5eed;
 
 export interface WorldOptions {
   readonly seed: number;
   readonly brokers: number;
   readonly partitions: number;
-  /** Brokers of two releases make the cluster, and a restart may change the release of one. */
+  /** Whether the cluster runs brokers of two releases. Each restart may change a broker's release. */
   readonly mixesReleases?: boolean | undefined;
   readonly snapshotSpacing?: SnapshotSpacing | undefined;
   readonly leaderBalance?: LeaderBalance | undefined;
@@ -63,15 +63,18 @@ export class World {
   );
   readonly watch: Watch;
   readonly machines: Machine[];
-  /** Names of the machines that are not gone. */
+  /** Broker IDs of the machines that have not been removed. */
   readonly ids: BrokerId[] = [];
-  /** Those that the cluster was begun with. */
+  /** IDs of the brokers that bootstrapped the cluster. */
   readonly initialBrokers: readonly BrokerId[];
   readonly options: WorldOptions;
-  /** What a checker found first. */
+  /** First invariant violation or unexpected error in the run. */
   violation: Error | undefined;
   readonly #groups: number[] = [];
-  /** Draws releases and nothing else, so that all else that a seed draws stays as it is. */
+  /**
+   * Generator used only to select releases, so that mixing releases does not change the seed's other random
+   * choices.
+   */
   readonly #releases: Random;
 
   constructor(options: WorldOptions) {
@@ -104,12 +107,15 @@ export class World {
     return machine;
   }
 
-  /** A new machine, off, whose broker is to join. */
+  /** Adds a machine without starting it. Its broker joins the existing cluster when it starts. */
   addMachine(): Machine {
     return this.#newMachine(true);
   }
 
-  /** The machine's broker was removed from the cluster. @param stays It runs on, and must not matter. */
+  /**
+   * Marks a machine whose broker was removed from the cluster.
+   * @param keepsRunning Whether the removed broker keeps running, which must not affect the cluster.
+   */
   retire(machine: Machine, stays: boolean): void {
     machine.gone = true;
     machine.leaving = false;
@@ -117,7 +123,7 @@ export class World {
     if (!stays) this.kill(machine, false);
   }
 
-  /** The broker that knows most of the cluster metadata. */
+  /** The live broker with the most recent cluster metadata. */
   get newestBroker(): Broker | undefined {
     return this.live
       .filter(({ id }) => !this.machine(id).gone)
@@ -133,11 +139,11 @@ export class World {
 
   machine(id: BrokerId): Machine {
     const machine = this.machines.find((each) => each.id === id);
-    if (machine === undefined) throw new Error(`there is no ${id}`);
+    if (machine === undefined) throw new Error(`unknown machine ${id}`);
     return machine;
   }
 
-  /** Processes that run, or are paused, and have a broker. */
+  /** Running or paused processes whose broker has started. */
   get live(): SimProcess[] {
     return this.machines
       .map(({ process }) => process)
@@ -163,14 +169,17 @@ export class World {
     this.trace.line(() => `VIOLATION ${error instanceof Error ? error.message : String(error)}`);
   }
 
-  /** Lets time pass. Throws what a checker has found. */
+  /**
+   * Advances simulated time by `ms`, or until `isDone` returns true. Throws the first violation that a checker
+   * reports.
+   */
   async run(ms: number, isDone: () => boolean = () => false): Promise<void> {
     const endMs = this.scheduler.nowMs + ms;
     await this.scheduler.runUntil(endMs, () => this.violation !== undefined || isDone());
     if (this.violation !== undefined) throw this.violation;
   }
 
-  /** From now on things that last are looked at every now and then. */
+  /** Starts the periodic checks. */
   startWatch(): void {
     this.scheduler.after(WATCH_MS, OUTSIDE, () => {
       this.guard(() => {
@@ -181,7 +190,7 @@ export class World {
     });
   }
 
-  /** A cluster in which all brokers are registered and the topic exists, before any fault. */
+  /** Starts all brokers, waits until they are registered and creates the topic. No faults are active yet. */
   async start(): Promise<void> {
     for (const machine of this.machines) this.boot(machine);
     await this.run(
@@ -191,10 +200,11 @@ export class World {
     holds(
       this.live.every((one) => this.#isRegistered(one)),
       'L1',
-      'a healthy cluster comes up',
+      'all brokers must register when no faults are active',
     );
     let made = false;
-    // Records are deleted when the plan says so, and the checkers know of it: not by the default of seven days.
+    // Disable the default retention of seven days, so that records are deleted only in ways that the checkers
+    // track.
     const config = { retention_ms: UNLIMITED };
     const { partitions } = this.options;
     const request = { topic: TOPIC, partitions, replicationFactor: undefined, config };
@@ -209,7 +219,7 @@ export class World {
     await this.run(START_MS_MAX, () => made);
     const topic = this.live[0]?.broker?.cluster.state.topics.get(TOPIC);
     for (const { group } of topic?.partitions ?? []) this.#groups.push(group);
-    if (!made) throw new Violation('L1', 'a healthy cluster comes up');
+    if (!made) throw new Violation('L1', 'topic creation must succeed when no faults are active');
     for (const { disk } of this.machines) disk.lie = this.options.bug?.diskLie;
   }
 
@@ -229,7 +239,7 @@ export class World {
     machine.lives += 1;
     this.network.light(id);
     this.network.improved(...this.ids);
-    this.trace.line(() => `${id} starts, life ${String(machine.lives)}`);
+    this.trace.line(() => `${id} starts (boot ${String(machine.lives)})`);
     const random = this.random.fork();
     const process = new SimProcess({
       id,
@@ -253,7 +263,9 @@ export class World {
       bug: this.options.bug,
       onRecovered: (at, groups) =>
         this.guard(() => {
-          holds(machine.lost !== 'damaged', 'I23', 'a damaged disk is refused', { broker: id });
+          holds(machine.lost !== 'damaged', 'I23', 'a broker must not start from a corrupt disk', {
+            broker: id,
+          });
           this.observer.recovered(at, groups);
         }),
       onFatal: (at, error) => this.#onFatal(machine, at, error),
@@ -262,7 +274,10 @@ export class World {
     process.boot().catch((error: unknown) => this.fail(error));
   }
 
-  /** As in an upgrade: each life may run another release, until the cluster's feature level has risen. */
+  /**
+   * Selects the release for a new process, as in a rolling upgrade or rollback. It always supports the active
+   * feature level.
+   */
   #drawFeatureLevel({ featureLevelMin }: Machine): number {
     if (this.options.mixesReleases !== true) return FEATURE_LEVEL;
     const inForce = this.newestBroker?.cluster.state.featureLevel ?? FEATURE_LEVEL_FIRST;
@@ -270,7 +285,10 @@ export class World {
     return lowest + this.#releases.below(FEATURE_LEVEL - lowest + 1);
   }
 
-  /** The level rose while a broker of the release before was away, or on its way: the later release is started. */
+  /**
+   * Restarts a broker with the newer release, because the feature level was raised while the broker was down or
+   * starting.
+   */
   #upgrade(machine: Machine): void {
     machine.featureLevelMin = FEATURE_LEVEL;
     this.scheduler.after(UPGRADE_MS, OUTSIDE, () => {
@@ -297,7 +315,7 @@ export class World {
       this.fail(
         new Violation(
           /\((?<number>I\d+)\)/.exec(error.message)?.groups?.['number'] ?? 'I23',
-          'a broker ends without cause',
+          'a broker must not exit without an injected cause',
           {
             broker: process.id,
             reason: error.reason,
@@ -308,10 +326,13 @@ export class World {
     }
   }
 
-  /** Ends the process. @param machineToo The machine dies: what was not synced may be lost. */
+  /**
+   * Kills the broker process.
+   * @param crashesMachine Whether the machine also loses power, so that unsynced data may be lost.
+   */
   kill(machine: Machine, machineToo: boolean): void {
     const { process, id } = machine;
-    this.trace.line(() => `${id} is ${machineToo ? 'crashed' : 'killed'}`);
+    this.trace.line(() => `${id} ${machineToo ? 'loses power' : 'is killed'}`);
     if (machineToo) this.network.darken(id);
     if (process !== undefined && process.state !== 'dead') {
       this.guard(() => this.observer.died(process));
@@ -322,7 +343,7 @@ export class World {
     if (machineToo) machine.disk.crash();
   }
 
-  /** Gives the machine an empty disk. Its process must be dead. */
+  /** Replaces the machine's disk with an empty one. The process must already be dead. */
   wipe(machine: Machine): void {
     this.trace.line(() => `${machine.id} loses its disk`);
     machine.disk = this.#newDisk();
@@ -330,7 +351,7 @@ export class World {
     this.observer.lost(machine.id);
   }
 
-  /** What is on the disk of the machine is not what was written. Its process must be dead. */
+  /** Marks the machine's disk as irreparably corrupt. The process must already be dead. */
   damaged(machine: Machine): void {
     machine.lost = 'damaged';
     this.observer.lost(machine.id);
@@ -346,7 +367,7 @@ export class World {
   }
 }
 
-/** The broker was refused for its release alone: by its peers, or by what a later one has left in its folder. */
+/** Returns whether a broker failed only because its release is too old for its peers or for its data directory. */
 function isTooOld({ options }: SimProcess, { reason, metadata }: BellwetherError): boolean {
   if (options.featureLevel === FEATURE_LEVEL) return false;
   return (

@@ -1,4 +1,5 @@
-// Three brokers of a checkout as processes, started and ended by name. Their addresses stay the same.
+// Runs three broker processes from a checkout. Brokers are started and stopped by ID, and keep their addresses
+// across restarts.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
@@ -9,7 +10,10 @@ import { pathToFileURL } from 'node:url';
 export const IDS = ['n1', 'n2', 'n3'];
 const READY_MS = 60_000;
 
-/** Brokers that do not run yet, of the build in `checkout`, each with its folder in `data`. */
+/**
+ * Defines the brokers without starting them. They run the build in `checkout`, and each has a data directory under
+ * `data`.
+ */
 export async function defineBrokers(checkout, data) {
   const ports = await freePorts(2 * IDS.length);
   const addresses = Object.fromEntries(IDS.map((id, i) => [id, `127.0.0.1:${ports[i]}`]));
@@ -42,14 +46,14 @@ export async function defineBrokers(checkout, data) {
       children.set(id, child);
     },
     end,
-    /** Empties the folder of a broker that does not run; it joins the cluster when it starts again. */
+    /** Deletes the data directory of a stopped broker. The broker is started with `--join` from then on. */
     wipe(id) {
       rmSync(join(data, id), { recursive: true });
       joined.add(id);
     },
-    /** Waits until every broker is in the cluster, and every replica in sync. */
+    /** Waits until all brokers are alive and all replicas are in sync. */
     async ready() {
-      await until('all brokers take part', async () => {
+      await until('all brokers are alive and all replicas are in sync', async () => {
         const { brokers, topics } = await client.metadata();
         const partitions = topics.flatMap((topic) => topic.partitions);
         return (
@@ -66,11 +70,11 @@ export async function defineBrokers(checkout, data) {
   };
 }
 
-/** Polls until `condition` holds; one that throws does not hold yet. */
+/** Polls until `condition` resolves to true. A rejected promise counts as false. */
 export async function until(what, condition) {
   const deadlineMs = performance.now() + READY_MS;
   while (!(await condition().catch(() => false))) {
-    if (performance.now() > deadlineMs) throw new Error(`never: ${what}`);
+    if (performance.now() > deadlineMs) throw new Error(`timed out waiting until ${what}`);
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
 }

@@ -1,4 +1,4 @@
-// Packs what `npm pack` would publish.
+// Archives the files that `npm pack` would publish.
 import { execFileSync } from 'node:child_process';
 import { pack } from './archive.mjs';
 

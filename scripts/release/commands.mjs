@@ -1,4 +1,4 @@
-// Runs the command lines of commands.json on a new cluster, and writes down what each printed.
+// Runs the commands in commands.json against a new cluster, and records the exit code and standard output of each.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';

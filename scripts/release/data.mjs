@@ -1,4 +1,5 @@
-// Writes the data folders of a cluster that has seen what users' clusters see, and says what must be found in them.
+// Creates the data directories of a cluster by running a representative workload, and describes the data that a
+// later release must be able to read from them.
 import { existsSync, readdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { pack } from './archive.mjs';
@@ -6,13 +7,13 @@ import { defineBrokers, IDS, until } from './brokers.mjs';
 import { describe } from './found.mjs';
 import { recordWriter } from './records.mjs';
 
-/** Records stay however old they get. */
+/** Topic config that disables time-based retention. */
 const KEPT = { retention_ms: -1 };
 
-/** More than any disk has: brokers that must keep this much free copy their journals to segments at once. */
+/** A disk reserve larger than any disk. A broker started with it immediately copies its journal to segments. */
 const ALL_BYTES = String(1e14);
 
-/** @returns What a later release must find in `data`. */
+/** @returns The state that a later release must read from the data directories under `data`. */
 export async function writeData(checkout, data) {
   const brokers = await defineBrokers(checkout, data);
   const writer = recordWriter(brokers.client);
@@ -33,7 +34,10 @@ export async function writeData(checkout, data) {
   }
 }
 
-/** All but sockets, and the ballast: tens of megabytes of zeros that a broker makes anew where they are missing. */
+/**
+ * Archives the data directories, excluding sockets and ballast files. A ballast file holds tens of megabytes of
+ * zeros, and the broker recreates it if it is missing.
+ */
 export function packData(data, file) {
   const entries = readdirSync(data, { recursive: true, withFileTypes: true });
   const files = entries.filter((entry) => entry.isFile() && entry.name !== 'ballast');
@@ -67,7 +71,7 @@ async function writeTopics(client, { write }) {
   await client.commitOffsets('shipping', [{ topic: 'orders', partition: 0, offset: 16 }], { generation: 4 });
 }
 
-/** A user with a right and a token, and a group whose partitions the cluster shared out. */
+/** Creates a user with a grant and a token, and a consumer group with broker-assigned partitions. */
 async function useGroups(client) {
   const { admin } = client;
   await admin.addUser('billing', { bytesPerSecond: 1_000_000 });
@@ -79,7 +83,7 @@ async function useGroups(client) {
   await member.close();
 }
 
-/** One leader after the other goes: asked to, told to stop, and killed. */
+/** Changes a partition's leader in four ways: leadership transfer, PartitionFailover, SIGTERM and SIGKILL. */
 async function moveLeaders(brokers, { write }) {
   const { client } = brokers;
   const ref = { topic: 'orders', partition: 0 };
@@ -96,33 +100,33 @@ async function moveLeaders(brokers, { write }) {
   }
 }
 
-/** n3 loses its disk and joins anew. */
+/** Wipes the data directory of broker n3 and has the broker rejoin as a replacement. */
 async function replaceDisk(brokers) {
   const { admin } = brokers.client;
   await brokers.end('n3', 'SIGKILL');
-  await until('n3 may join anew', async () => {
-    // Refused until the controller has noticed that n3 is down.
+  await until('n3 has the status JOINING', async () => {
+    // The controller rejects the replacement until it has detected that n3 is down.
     if ((await statusOf(admin, 'n3')) !== 'JOINING') await admin.replaceBroker('n3');
     return (await statusOf(admin, 'n3')) === 'JOINING';
   });
   brokers.wipe('n3');
   brokers.start('n3');
-  await until('n3 has joined', async () => (await statusOf(admin, 'n3')) === 'ACTIVE');
+  await until('n3 has the status ACTIVE', async () => (await statusOf(admin, 'n3')) === 'ACTIVE');
   await allInPlace(admin);
 }
 
 async function allInPlace(admin) {
-  await until(
-    'all replicas are where they belong',
-    async () => (await admin.listReassignments()).length === 0,
-  );
+  await until('all reassignments have completed', async () => (await admin.listReassignments()).length === 0);
 }
 
 async function statusOf(admin, id) {
   return (await admin.listBrokers()).find((broker) => broker.id === id)?.status;
 }
 
-/** Has every broker copy its journal to segments and make a checkpoint, as it does by itself after many megabytes. */
+/**
+ * Forces every broker to copy its journal to segments and write a checkpoint, which normally happens only after
+ * many megabytes of writes.
+ */
 async function sealJournals(brokers, data) {
   const restart = async (...flags) => {
     await Promise.all(IDS.map((id) => brokers.end(id, 'SIGINT')));
@@ -139,7 +143,7 @@ async function sealJournals(brokers, data) {
   await restart();
 }
 
-/** What comes after the checkpoint: it is in the journal alone. */
+/** Writes data after the checkpoint, so that it exists only in the journal. */
 async function writeTail(client, { write }) {
   await client.admin.deleteTopic('deleted');
   await client.admin.reassignPartition({ topic: 'audit', partition: 0 }, ['n3', 'n1']);

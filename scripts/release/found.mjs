@@ -1,4 +1,5 @@
-// Says what a later release must find in the data of a cluster. Records are as they were sent, not as they are read.
+// Describes the cluster state that a later release must read from the data directories. Expected records come from
+// the producer's input and are not read back from the cluster.
 
 export async function describe(client, written) {
   const { clusterId, brokers, topics } = await client.metadata();

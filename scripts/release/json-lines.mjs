@@ -1,4 +1,4 @@
-// Sends the JSON lines of requests.jsonl to `bellwether bridge`, one after the other, and writes down the answers.
+// Sends the requests in requests.jsonl to `bellwether bridge` one at a time, and records the responses.
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

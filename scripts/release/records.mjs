@@ -1,9 +1,9 @@
-// Appends records of every kind, and remembers where they stand.
+// Produces sample records of every kind and tracks their offsets.
 
-/** Their own times are fixed. */
+/** Base for the record timestamps. It is fixed so that the records are reproducible. */
 const FIRST_MS = Date.UTC(2026, 0, 1);
 
-/** Appends records in every way that the SDK has, and remembers which offsets they got. */
+/** Creates a writer that sends records through each of the SDK's produce APIs and tracks the assigned offsets. */
 export function recordWriter(client) {
   const written = new Map();
   const plain = client.producer();
@@ -13,7 +13,7 @@ export function recordWriter(client) {
     written,
     async write(topic, partition, how, recordCount) {
       const samples = Array.from({ length: recordCount }, () => sampleRecord((count += 1)));
-      // A compacted topic takes no record without a key.
+      // A compacted topic rejects records without a key.
       const records = samples.filter(({ key }) => how !== 'keyed' || key !== null);
       const ranges =
         how === 'alone'
@@ -32,7 +32,10 @@ export function recordWriter(client) {
   };
 }
 
-/** Each kind of record comes again and again: plain ones, tombstones, empty and large ones, with and without headers. */
+/**
+ * Returns a sample record. Consecutive numbers cycle through six kinds: plain, with headers, tombstone, null key,
+ * empty and large.
+ */
 function sampleRecord(number) {
   const record = {
     key: `k${number % 5}`,

@@ -1,6 +1,7 @@
 /**
- * I27, of a compacted partition at rest: every replica has the last record of each key at its offset, unless that is a tombstone;
- * and once a tombstone is gone anywhere, no replica has anything left that it deleted.
+ * Checks log compaction after the cluster has converged (I27). Every replica must have the latest record for each
+ * key at its original offset, unless that record is a tombstone. After any replica has removed a tombstone, no
+ * replica may still have a value for that key.
  */
 
 import { ENTRY_KIND } from '../../src/raft/types.js';
@@ -14,7 +15,7 @@ import { holds } from './violation.js';
 
 const utf8 = new TextDecoder();
 
-/** The last record of each key that was ever committed. */
+/** Returns the latest committed record for each key. */
 export function lastOfEachKey(group: number, committed: Committed, entries: LogMatching): StoredRecord[] {
   const last = new Map<string, StoredRecord>();
   for (const [index, term] of committed.chain(group).terms.entries()) {
@@ -37,14 +38,14 @@ export function checkCleaned(
     for (const record of last) {
       if (offsets.has(record.offset)) continue;
       const facts = { group, broker: replica.broker, offset: record.offset, key: nameOf(record) };
-      holds(record.value === undefined, 'I27', 'the last value of each key stays', facts);
+      holds(record.value === undefined, 'I27', 'the latest value for each key must be retained', facts);
       gone.add(nameOf(record));
     }
   }
   for (const { replica, records } of byReplica) {
     const back = records.find((record) => record.value !== undefined && gone.has(nameOf(record)));
     const facts = { group, broker: replica.broker, offset: back?.offset, key: back && nameOf(back) };
-    holds(back === undefined, 'I27', 'what a tombstone has deleted does not come back', facts);
+    holds(back === undefined, 'I27', 'a key deleted by a tombstone must not reappear', facts);
   }
 }
 

@@ -1,13 +1,13 @@
 /**
- * What clients were told stays true: I1, an acknowledged value is at its offset for ever; I18, a fetch
- * returns committed records only, without a gap, and none beyond the high watermark.
+ * Checks the responses that clients receive. An acknowledged record must stay at its offset (I1). A fetch must
+ * return only committed records below the high watermark, without gaps (I18).
  */
 
 import { WALL_EPOCH_MS } from '../process.js';
 import type { Committed } from './committed.js';
 import { holds } from './violation.js';
 
-/** What clients know of a partition: where it ends at least, and which term had its leader. */
+/** Highest end offset and leader term that any client has observed for a partition. */
 interface KnownEnd {
   readonly end: number;
   readonly term: number;
@@ -16,7 +16,7 @@ interface KnownEnd {
 interface CommittedOffset {
   readonly acknowledged: number | undefined;
   readonly tried: number;
-  /** A commit whose fate nobody knows may be stored late, and the last that is stored wins. */
+  /** Whether a commit had an unknown outcome. Such a commit may be applied late and overwrite a newer offset. */
   readonly isUnsure: boolean;
 }
 
@@ -26,64 +26,70 @@ export class ClientSafety {
   readonly #nowMs: () => number;
   readonly #acknowledged = new Map<number, Map<number, number>>();
   readonly #ends = new Map<number, KnownEnd>();
-  /** By partition: below which offset a client asked to delete records, and was told that they are. */
+  /**
+   * Highest offsets below which record deletion was requested (`tried`) and acknowledged (`done`), by partition.
+   */
   readonly #deletions = new Map<number, { readonly tried: number; readonly done: number }>();
-  /** Bytes of a partition that were to be kept at least, of all that was ever asked for. */
+  /** Lowest `retention_bytes` value that any client has requested. */
   #keptBytes = Infinity;
-  /** How old records of the topic had to be at least for retention, of all that was ever asked for. */
+  /** Lowest `retention_ms` value that any client has requested. */
   #keptMs = Infinity;
-  /** What any broker's wall clock was ever ahead of one that never jumped. */
+  /** Largest amount by which any broker's wall clock has been ahead of the true time. */
   #wallAheadMs = 0;
   readonly #offsets = new Map<number, CommittedOffset>();
 
-  /** @param nowMs The simulated time. */
+  /** @param nowMs Returns the simulated time. */
   constructor(committed: Committed, groupOf: (partition: number) => number, nowMs: () => number) {
     this.#committed = committed;
     this.#groupOf = groupOf;
     this.#nowMs = nowMs;
   }
 
-  /** Records whose acknowledgement a client has. */
+  /** Number of records that were acknowledged to a client. */
   get acknowledgedRecords(): number {
     let count = 0;
     for (const values of this.#acknowledged.values()) count += values.size;
     return count;
   }
 
-  /** The first acknowledgement of a value. */
+  /** Checks and records the first acknowledgement of a value. */
   acknowledged(partition: number, offset: number, value: number, term: number): void {
     this.told(partition, offset, value, term);
     const facts = { partition, offset, value };
     const values = this.#acknowledged.get(partition) ?? new Map<number, number>();
     this.#acknowledged.set(partition, values);
-    holds(!values.has(offset), 'I1', 'one acknowledgement for an offset', facts);
+    holds(!values.has(offset), 'I1', 'an offset must be acknowledged for only one record', facts);
     values.set(offset, value);
   }
 
-  /** An acknowledgement, which for a batch that was sent again may not be the first. */
+  /** Checks an acknowledgement against the committed log. A retried batch may be acknowledged more than once. */
   told(partition: number, offset: number, value: number, term: number): void {
     this.#seen(partition, offset + 1, term);
     const committed = this.#committed.chain(this.#groupOf(partition)).values[offset];
     const facts = { partition, offset, value, committed };
-    holds(committed === value, 'I1', 'what is acknowledged is committed at its offset', facts);
+    holds(committed === value, 'I1', 'an acknowledged record must be committed at its offset', facts);
   }
 
-  /** What a client knows of a partition's end: a read that begins now must not tell less. */
+  /**
+   * Returns the highest end offset and term observed so far. A read that starts now must not return lower values.
+   */
   knownEnd(partition: number): KnownEnd {
     return this.#ends.get(partition) ?? { end: 0, term: 0 };
   }
 
-  /** A linearizable read that began when `before` was known has told this. */
+  /**
+   * Checks the result of a linearizable end offset read. `before` is the value of `knownEnd` when the read started.
+   */
   listed(partition: number, before: KnownEnd, end: number, term: number): void {
     const committed = this.#committed.chain(this.#groupOf(partition)).values.length;
     const facts = { partition, before, end, term, committed };
-    holds(end >= before.end, 'I18', 'a linearizable read has all that was acknowledged', facts);
-    holds(term >= before.term, 'I18', 'a linearizable read is of the newest leader', facts);
-    holds(end <= committed, 'I18', 'a read ends at what is committed', facts);
+    holds(end >= before.end, 'I18', 'a linearizable read must include all acknowledged records', facts);
+    holds(term >= before.term, 'I18', 'a linearizable read must not come from a stale leader', facts);
+    holds(end <= committed, 'I18', 'a read must not return an uncommitted end offset', facts);
     this.#seen(partition, end, term);
   }
 
-  /** A client asks to delete the records below an offset, or was told that they are deleted. */
+  /** Records a request to delete the records below an offset, or its acknowledgement if `isDone` is true. */
   deletion(partition: number, before: number, isDone: boolean): void {
     const { tried, done } = this.deletions(partition);
     this.#deletions.set(partition, {
@@ -92,17 +98,17 @@ export class ClientSafety {
     });
   }
 
-  /** A client asks that the topic keep only `bytes` of each partition. */
+  /** Records a request to set the topic's `retention_bytes`. */
   keepsOnly(bytes: number): void {
     this.#keptBytes = Math.min(this.#keptBytes, bytes);
   }
 
-  /** A client asks that the topic keep only records that are no older. */
+  /** Records a request to set the topic's `retention_ms`. */
   keepsNoOlder(ms: number): void {
     this.#keptMs = Math.min(this.#keptMs, ms);
   }
 
-  /** A broker's wall clock has jumped: it may find records older than they are. */
+  /** Records a jump of a broker's wall clock, which can make the broker expire records early. */
   clockIsAhead(ms: number): void {
     this.#wallAheadMs = Math.max(this.#wallAheadMs, ms);
   }
@@ -111,18 +117,18 @@ export class ClientSafety {
     return this.#deletions.get(partition) ?? { tried: 0, done: 0 };
   }
 
-  /** No partition begins behind this offset: records behind it neither a client nor retention may have deleted. */
+  /** Returns the highest log start offset that the requested deletions and retention limits can justify. */
   mayBeginAt(partition: number): number {
     const { tried } = this.deletions(partition);
     const sinceMs = WALL_EPOCH_MS + this.#nowMs() + this.#wallAheadMs - this.#keptMs;
     return this.#committed.expendable(this.#groupOf(partition), tried, this.#keptBytes, sinceMs);
   }
 
-  /** A broker has told that a partition begins here. */
+  /** Checks a log start offset that a broker reported. */
   beginsAt(partition: number, start: number): void {
     const latest = this.mayBeginAt(partition);
     const facts = { partition, start, latest, keptBytes: this.#keptBytes, keptMs: this.#keptMs };
-    holds(start <= latest, 'I1', 'only what a client deleted, or retention, is gone', facts);
+    holds(start <= latest, 'I1', 'records must be removed only by a delete request or by retention', facts);
   }
 
   #seen(partition: number, end: number, term: number): void {
@@ -134,7 +140,7 @@ export class ClientSafety {
     return this.#offsets.get(partition) ?? { acknowledged: undefined, tried: 0, isUnsure: false };
   }
 
-  /** The one consumer of the partition asks to commit; offsets only rise. */
+  /** Records an offset commit request. Each partition has one consumer, so its offsets only increase. */
   offsetTried(partition: number, offset: number): void {
     this.#offsets.set(partition, { ...this.committedOffset(partition), tried: offset });
   }
@@ -147,7 +153,7 @@ export class ClientSafety {
     this.#offsets.set(partition, { ...this.committedOffset(partition), isUnsure: true });
   }
 
-  /** An offset that was told has all that was acknowledged before it was asked for. */
+  /** Checks that a fetched offset is at least the offset that was acknowledged before the fetch started. */
   offsetFetched(
     partition: number,
     { acknowledged, isUnsure }: CommittedOffset,
@@ -155,16 +161,26 @@ export class ClientSafety {
   ): void {
     const { tried } = this.committedOffset(partition);
     const facts = { partition, acknowledged, tried, offset };
-    holds((offset ?? 0) <= tried, 'I18', 'nobody committed a later offset', facts);
+    holds(
+      (offset ?? 0) <= tried,
+      'I18',
+      'a fetched offset must not exceed the highest offset sent in a commit',
+      facts,
+    );
     const isFresh = isUnsure || (offset ?? -1) >= (acknowledged ?? -1);
-    holds(isFresh, 'I18', 'a committed offset that is told is not an older one', facts);
+    holds(isFresh, 'I18', 'a fetched offset must not be older than an acknowledged commit', facts);
   }
 
-  /** At the end: the offset that was acknowledged last, or a later one, is there. */
+  /** Checks at the end of a run that a broker returns the last acknowledged committed offset or a later one. */
   checkFinalOffset(partition: number, broker: string, offset: number | undefined): void {
     const { acknowledged, isUnsure } = this.committedOffset(partition);
     const facts = { partition, broker, acknowledged, offset };
-    holds(isUnsure || (offset ?? -1) >= (acknowledged ?? -1), 'I1', 'no committed offset is lost', facts);
+    holds(
+      isUnsure || (offset ?? -1) >= (acknowledged ?? -1),
+      'I1',
+      'a committed offset must not be lost',
+      facts,
+    );
   }
 
   fetched(
@@ -176,21 +192,26 @@ export class ClientSafety {
     const { values } = this.#committed.chain(this.#groupOf(partition));
     records.forEach(([offset, value], i) => {
       const facts = { partition, from, offset, value, committed: values[offset], highWatermark };
-      holds(offset === from + i, 'I18', 'a fetch skips nothing', facts);
-      holds(offset < highWatermark, 'I18', 'a fetch ends at the high watermark', facts);
-      holds(values[offset] === value, 'I18', 'a fetch returns what is committed', facts);
+      holds(offset === from + i, 'I18', 'a fetch must not skip offsets', facts);
+      holds(
+        offset < highWatermark,
+        'I18',
+        'a fetch must return only records below the high watermark',
+        facts,
+      );
+      holds(values[offset] === value, 'I18', 'a fetch must return only committed records', facts);
     });
   }
 
-  /** At the end: a replica's whole partition holds every acknowledged record that is not deleted. */
+  /** Checks at the end of a run that a replica has every acknowledged record that was not deleted. */
   checkFinal(partition: number, broker: string, start: number, records: ReadonlyMap<number, number>): void {
     const { done } = this.deletions(partition);
     this.beginsAt(partition, start);
-    holds(start >= done, 'I1', 'what is deleted stays deleted', { partition, broker, start, done });
+    holds(start >= done, 'I1', 'deleted records must not reappear', { partition, broker, start, done });
     for (const [offset, value] of this.#acknowledged.get(partition) ?? []) {
       if (offset < start) continue;
       const found = records.get(offset);
-      holds(found === value, 'I1', 'no acknowledged record is lost', {
+      holds(found === value, 'I1', 'an acknowledged record must not be lost', {
         partition,
         broker,
         offset,

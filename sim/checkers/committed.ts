@@ -1,7 +1,12 @@
 /**
- * What is committed, once and for all: I4, one entry per committed index and one value per offset; I5,
- * a quorum has it on disk when it is; I6, a leader commits by an entry of its own term; I10, every later
- * leader has it; I12, memberships that follow each other differ by one voter; I15, a leader installs no snapshot.
+ * Tracks the committed log of each Raft group, and checks these invariants against it:
+ *
+ * - I4: each index has one committed entry, and each offset has one value.
+ * - I5: an entry is on the disks of a quorum when it is committed.
+ * - I6: a leader advances its commit index only to an entry of its own term.
+ * - I10: every later leader has all committed entries.
+ * - I12: consecutive memberships differ by at most one voter.
+ * - I15: a leader does not install snapshots.
  */
 import { ENTRY_KIND } from '../../src/raft/types.js';
 import { readBatchHeader } from '../../src/records/batch-header.js';
@@ -18,9 +23,12 @@ import type { ReplicaChange, ReplicaView } from './replica-view.js';
 import { disksThatCount, type SyncedDisk } from './synced-disks.js';
 import { holds } from './violation.js';
 
-/** I22: a record of an idempotent producer is committed once, whoever led when it was sent, and sent again. */
+/**
+ * Checks that each record from an idempotent producer is committed only once, across retries and leader changes
+ * (I22).
+ */
 class Sequences {
-  /** By group: producer, epoch and sequence of every committed record that has them. */
+  /** Producer ID, epoch and sequence number of every committed idempotent record, by Raft group. */
   readonly #committed = new Map<number, Set<string>>();
 
   committed(group: number, { kind, payload }: KnownEntry): void {
@@ -31,19 +39,23 @@ class Sequences {
     this.#committed.set(group, known);
     for (let sequence = baseSequence; sequence < baseSequence + recordCount; sequence++) {
       const record = `${String(producerId)}/${String(producerEpoch)}/${String(sequence)}`;
-      holds(!known.has(record), 'I22', 'what is sent again is there once', { group, record, baseOffset });
+      holds(!known.has(record), 'I22', 'a retried record must be committed only once', {
+        group,
+        record,
+        baseOffset,
+      });
       known.add(record);
     }
   }
 }
 
-/** A membership and the index of its entry; 0 for the one that the group was made with. */
+/** A membership and the log index of its entry. The initial membership has index 0. */
 export interface MembershipAt {
   readonly index: number;
   readonly voters: readonly string[];
 }
 
-/** What a state machine comes to, and where the records that are not deleted begin. */
+/** Expected partition state at a log index: the high watermark, the log start offset and the committed offset. */
 interface StateAt {
   readonly end: number;
   readonly start: number;
@@ -51,25 +63,25 @@ interface StateAt {
 }
 
 interface Chain {
-  /** By index, from 0: the term of the committed entry, and that of the replica that was first to know. */
+  /** By log index: the term of the committed entry, and the term of the first replica that saw it committed. */
   readonly terms: number[];
   readonly knownInTerm: number[];
-  /** By offset: the committed value. */
+  /** Committed record values, by offset. */
   readonly values: number[];
-  /** By committed batch: where it ends, the bytes of all up to there, and the time of its youngest record. */
+  /** End offset, cumulative size and maximum timestamp of each committed batch. */
   readonly batches: { readonly end: number; readonly bytes: number; readonly maxTimestampMs: number }[];
-  /** By index: what the state machine comes to there. */
+  /** Expected state machine state, by log index. */
   readonly states: StateAt[];
-  /** Committed ones, ascending. */
+  /** Committed memberships, in log order. */
   readonly memberships: MembershipAt[];
 }
 
 export interface Replicas {
-  /** What is synced on each disk that a broker has, or had before it was lost. */
+  /** Synced contents of every disk that a broker has used, including lost disks. */
   readonly images: readonly SyncedDisk[];
-  /** The voters that a group was made with. */
+  /** Returns the initial voters of a Raft group. */
   initialVoters(group: number): readonly string[];
-  /** True when its topic is deleted. */
+  /** Returns whether the Raft group's topic was deleted. */
   isDeleted(group: number): boolean;
 }
 
@@ -100,8 +112,9 @@ export class Committed {
   }
 
   /**
-   * Up to which offset committed records may go. By their bytes they may when those behind have `keptBytes`; by
-   * their age where all those are before `sinceMs` that did not go otherwise, below `deleted` or by their bytes.
+   * Returns the offset below which committed records may have been removed. A batch may be removed if it is below
+   * `deleted` or if the batches after it total at least `retentionBytes`. The remaining batches may expire in
+   * order, up to the first one whose maximum timestamp is at least `sinceMs`.
    */
   expendable(group: number, deleted: number, keptBytes: number, sinceMs: number): number {
     const { batches } = this.chain(group);
@@ -113,7 +126,7 @@ export class Committed {
     return Math.max(gone, old.at(-1)?.end ?? 0);
   }
 
-  /** All memberships up to the end of a log, those that are not committed included. */
+  /** Returns the committed memberships, followed by the uncommitted ones in the replica's log. */
   membershipsOf({ group, memberships }: ReplicaView): readonly MembershipAt[] {
     const chain = this.chain(group);
     return [...chain.memberships, ...memberships.filter(({ index }) => index >= chain.terms.length)];
@@ -122,30 +135,35 @@ export class Committed {
   check({ view, before, newFrom, restored }: ReplicaChange): void {
     const { commit, group, broker, term, terms } = view;
     const facts = { group, broker, commit, before: before.commit };
-    holds(commit >= before.commit, 'I13', 'a commit index never falls', facts);
+    holds(commit >= before.commit, 'I13', 'the commit index must not decrease', facts);
     const cut = Math.min(newFrom, before.last + 1);
-    holds(cut > before.commit || newFrom > before.last, 'I7', 'nothing committed is truncated', {
+    holds(cut > before.commit || newFrom > before.last, 'I7', 'a committed entry must not be truncated', {
       ...facts,
       cut,
     });
     const led = view.role === 'leader' && before.role === 'leader' && before.term === term;
-    holds(!led || newFrom > before.last, 'I8', 'a leader only appends to its log', { ...facts, newFrom });
-    holds(!led || !restored, 'I15', 'a leader installs no snapshot', facts);
+    holds(!led || newFrom > before.last, 'I8', 'a leader must only append to its log', { ...facts, newFrom });
+    holds(!led || !restored, 'I15', 'a leader must not install a snapshot', facts);
     if (restored) this.#checkSnapshot(view);
-    // A commit index may run ahead of the entries, which the log gets with the next pass.
+    // The commit index can be ahead of the log, which receives the entries in the next processing pass.
     if (commit === view.compared || commit >= terms.length) return;
     const advanced = led && commit > before.commit;
-    holds(!advanced || terms[commit] === term, 'I6', 'a leader commits by an entry of its own term', facts);
+    holds(
+      !advanced || terms[commit] === term,
+      'I6',
+      'a leader must advance its commit index only to an entry of its own term',
+      facts,
+    );
     this.#extend(view, view.compared, before.commit);
     view.compared = commit;
   }
 
-  /** I14: a snapshot stands for committed entries. */
+  /** Checks that an installed snapshot covers only committed entries (I14). */
   #checkSnapshot(view: ReplicaView): void {
     const { group, broker, base, terms } = view;
     const committed = this.chain(group).terms[base];
     const facts = { group, broker, base, here: terms[base], committed };
-    holds(committed === terms[base], 'I14', 'a snapshot stands for committed entries', facts);
+    holds(committed === terms[base], 'I14', 'a snapshot must cover only committed entries', facts);
     view.compared = Math.max(view.compared, base);
   }
 
@@ -158,16 +176,24 @@ export class Committed {
       const here = terms[index] ?? 0;
       const facts = { group, index, broker, here, committed: chain.terms[index] };
       if (index < start) {
-        holds(chain.terms[index] === here, 'I4', 'one entry is committed at an index', facts);
+        holds(
+          chain.terms[index] === here,
+          'I4',
+          'all replicas must commit the same entry at an index',
+          facts,
+        );
         continue;
       }
       chain.terms.push(here);
       chain.knownInTerm.push(term);
       const entry = this.#entries.entry(group, index, here);
-      holds(entry !== undefined, 'I4', 'what is committed is in a log', facts);
+      holds(entry !== undefined, 'I4', 'a committed entry must exist in a log', facts);
       this.#sequences.committed(group, entry);
       for (const [offset, value] of recordsOf(entry)) {
-        holds(offset === chain.values.length, 'I4', 'committed offsets are dense', { ...facts, offset });
+        holds(offset === chain.values.length, 'I4', 'committed offsets must have no gaps', {
+          ...facts,
+          offset,
+        });
         chain.values.push(value);
       }
       const last = chain.states.at(-1);
@@ -192,8 +218,11 @@ export class Committed {
   }
 
   /**
-   * Asks the disks, not the replicas; and the log who votes: the newest membership, or the one before it where
-   * the replica did not know the newest committed. One that is committed now may count for what is behind it.
+   * Checks that a quorum has the committed entries on disk (I5). The check reads the simulated disks and takes the
+   * voters from the log, so it does not trust replica state.
+   *
+   * The voters are those of the latest membership, or of the previous one if the replica did not yet know that the
+   * latest was committed. A membership that this step commits may count for the entries after it.
    */
   #checkQuorum(view: ReplicaView, memberships: readonly MembershipAt[], commitBefore: number): void {
     const { group, commit, terms } = view;
@@ -206,7 +235,7 @@ export class Committed {
       (isStep &&
         this.#quorumHas(view, counts.voters, newest.index) &&
         this.#quorumHas(view, newest.voters, commit));
-    holds(ok, 'I5', 'a quorum has on disk what is committed', {
+    holds(ok, 'I5', 'a committed entry must be on the disks of a quorum', {
       group,
       commit,
       term: terms[commit],
@@ -220,7 +249,10 @@ export class Committed {
     return 2 * this.#having(view, voters, index).length > voters.length;
   }
 
-  /** Those of the voters that have the entry on the disk with which the replica knows them (B34). */
+  /**
+   * Returns the voters that have the entry on disk. Disks older than a voter's registered incarnation are ignored
+   * (B34).
+   */
   #having({ group, terms, registered }: ReplicaView, voters: readonly string[], index: number): string[] {
     const { images } = this.#replicas;
     const isDeleted = this.#replicas.isDeleted(group);
@@ -231,13 +263,13 @@ export class Committed {
     });
   }
 
-  /** I10: leaders of later terms have every committed entry. */
+  /** Checks that a new leader has every entry that was committed in an earlier term (I10). */
   checkLeader({ group, term, terms, broker, base }: ReplicaView): void {
     const chain = this.chain(group);
     let top = chain.terms.length - 1;
     while (top > 0 && (chain.knownInTerm[top] ?? 0) >= term) top -= 1;
     if (top <= base) return;
-    holds(terms[top] === chain.terms[top], 'I10', 'a leader has all that was committed', {
+    holds(terms[top] === chain.terms[top], 'I10', 'a leader must have all committed entries', {
       group,
       term,
       broker,
@@ -248,7 +280,7 @@ export class Committed {
   }
 }
 
-/** I12: a majority before and a majority after share a voter. */
+/** Appends a committed membership, after checking that its quorums overlap those of the previous one (I12). */
 function pushMembership(
   { memberships }: Chain,
   next: MembershipAt,
@@ -258,6 +290,11 @@ function pushMembership(
   const added = next.voters.filter((voter) => !before.includes(voter)).length;
   const removed = before.filter((voter) => !next.voters.includes(voter)).length;
   const all = { ...facts, before, next: next.voters };
-  holds(before.length === 0 || added + removed <= 1, 'I12', 'members change one by one', all);
+  holds(
+    before.length === 0 || added + removed <= 1,
+    'I12',
+    'a membership change must add or remove at most one voter',
+    all,
+  );
   memberships.push(next);
 }

@@ -1,12 +1,16 @@
-/** I20: a broker that is about to stop takes no leadership over, whoever votes for it or hands over to it. */
+/** Checks that a broker in controlled shutdown does not become a leader, by election or by transfer (I20). */
 
 import type { SimProcess } from '../process.js';
 import type { ReplicaView } from './replica-view.js';
 import { holds } from './violation.js';
 
-/** Call when the role or the term of a replica has changed. */
+/** Checks a replica whose role or term has just changed. */
 export function checkDrain({ broker, id }: SimProcess, view: ReplicaView): void {
   const takesOver = view.role === 'leader' && broker?.drain.hasBegun === true;
   const { group, term } = view;
-  holds(!takesOver, 'I20', 'a broker that is about to stop takes nothing over', { broker: id, group, term });
+  holds(!takesOver, 'I20', 'a broker in controlled shutdown must not become leader', {
+    broker: id,
+    group,
+    term,
+  });
 }

@@ -1,11 +1,14 @@
-/** I3, one leader per term; I10, a leader has all that was committed before; I13, terms never fall. */
+/**
+ * Checks that each term has at most one leader (I3), that a new leader has all committed entries (I10), and that
+ * terms never decrease (I13).
+ */
 
 import type { Committed } from './committed.js';
 import type { ReplicaChange } from './replica-view.js';
 import { holds } from './violation.js';
 
 export class ElectionSafety {
-  /** Who led, as "group/term". */
+  /** Elected leaders, keyed by "group/term". */
   readonly #leaders = new Map<string, string>();
   readonly #committed: Committed;
 
@@ -13,24 +16,34 @@ export class ElectionSafety {
     this.#committed = committed;
   }
 
-  /** Leaderships that began. */
+  /** Number of leaders elected so far. */
   get elections(): number {
     return this.#leaders.size;
   }
 
-  /** The broker that was elected in a term; undefined for none. */
+  /** Returns the broker that was elected in a term, or undefined if the term had no leader. */
   leaderOf(group: number, term: number): string | undefined {
     return this.#leaders.get(`${String(group)}/${String(term)}`)?.replace(/#\d+$/, '');
   }
 
   check({ view, before }: ReplicaChange): void {
     const { group, term, broker, life } = view;
-    holds(term >= before.term, 'I13', 'a term never falls', { group, broker, term, before: before.term });
+    holds(term >= before.term, 'I13', 'the term must not decrease', {
+      group,
+      broker,
+      term,
+      before: before.term,
+    });
     if (view.role !== 'leader' || (before.role === 'leader' && before.term === term)) return;
     const key = `${String(group)}/${String(term)}`;
     const who = `${broker}#${String(life)}`;
     const known = this.#leaders.get(key);
-    holds(known === undefined || known === who, 'I3', 'one leader per term', { group, term, known, who });
+    holds(known === undefined || known === who, 'I3', 'a term must have at most one leader', {
+      group,
+      term,
+      known,
+      who,
+    });
     this.#leaders.set(key, who);
     this.#committed.checkLeader(view);
   }

@@ -1,4 +1,4 @@
-/** L6: how long a group is without commits when its leader's process dies, in simulated time. */
+/** Measures the simulated time from the death of a leader's process to its Raft group's next commit (L6). */
 
 import type { ReplicaView } from './replica-view.js';
 
@@ -8,7 +8,7 @@ interface Death {
 }
 
 export class FailoverTimes {
-  /** Done ones, in milliseconds, in the order of their end. */
+  /** Durations of the completed failovers in milliseconds, in order of completion. */
   readonly times: number[] = [];
   readonly #nowMs: () => number;
   readonly #newestTerm = new Map<number, number>();
@@ -18,7 +18,10 @@ export class FailoverTimes {
     this.#nowMs = nowMs;
   }
 
-  /** The newest leader of a group dies; one that was replaced already is missed by nobody. */
+  /**
+   * Starts timing a failover for each Raft group that a dead process led. Ignores leaders that were already
+   * superseded.
+   */
   died(views: readonly ReplicaView[]): void {
     for (const { group, term, role } of views) {
       if (role !== 'leader' || term < (this.#newestTerm.get(group) ?? 0)) continue;
@@ -30,7 +33,7 @@ export class FailoverTimes {
     this.#newestTerm.set(group, Math.max(term, this.#newestTerm.get(group) ?? 0));
   }
 
-  /** An entry of this term is committed for the first time. */
+  /** Completes a Raft group's pending failover when an entry of a later term is first committed. */
   committed(group: number, term: number): void {
     const death = this.#open.get(group);
     if (death === undefined || term <= death.term) return;

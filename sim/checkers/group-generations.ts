@@ -1,19 +1,19 @@
-/** I24: the generation of a consumer group never goes back, whoever coordinates it. */
+/** Checks that a consumer group's generation never decreases, even if its coordinator changes (I24). */
 
 import { holds } from './violation.js';
 
 export class GroupGenerations {
-  /** By group: the newest that any member was told. */
+  /** Highest generation that any member has received, by consumer group. */
   readonly #newest = new Map<string, number>();
 
   newest(group: string): number {
     return this.#newest.get(group) ?? 0;
   }
 
-  /** A member that began to join when `before` was the newest has joined in this one. */
+  /** Checks the generation in a join response. `before` is the highest generation known when the join started. */
   told(group: string, before: number, generation: number): void {
     const facts = { group, before, generation };
-    holds(generation >= before, 'I24', 'the generation of a group never goes back', facts);
+    holds(generation >= before, 'I24', 'the generation of a consumer group must not decrease', facts);
     this.#newest.set(group, Math.max(this.newest(group), generation));
   }
 }

@@ -1,24 +1,24 @@
-/** I26: what a member of a consumer group has committed is neither lost nor overwritten by a member that it has replaced. */
+/** Checks that a group member's committed offset is neither lost nor overwritten by a fenced member (I26). */
 
 import { holds } from './violation.js';
 
-/** A commit of one member. Those of one process of a member rise. */
+/** An offset commit from a group member. The offsets that one member process commits only increase. */
 export interface MemberCommit {
   readonly generation: number;
-  /** Counts the processes of members: of two in one generation the later one has replaced the earlier one. */
+  /** Sequence number of the member process. Within a generation, a higher number supersedes a lower one. */
   readonly process: number;
   readonly offset: number;
 }
 
 interface Place {
-  /** The newest that was acknowledged. */
+  /** Latest acknowledged commit. */
   newest: MemberCommit | undefined;
-  /** Those that may be stored now, later or never. */
+  /** Commits with an unknown outcome, which may be applied at any time or never. */
   readonly unsure: MemberCommit[];
 }
 
 export class GroupOffsets {
-  /** By group and partition. */
+  /** Commit history, keyed by "group/partition". */
   readonly #places = new Map<string, Place>();
 
   #at(group: string, partition: number): Place {
@@ -28,7 +28,7 @@ export class GroupOffsets {
     return place;
   }
 
-  /** The newest commit that was acknowledged: to be asked for before a commit or a read begins. */
+  /** Returns the latest acknowledged commit. Call this before starting a commit or an offset fetch. */
   newest(group: string, partition: number): MemberCommit | undefined {
     return this.#at(group, partition).newest;
   }
@@ -37,7 +37,7 @@ export class GroupOffsets {
     this.#at(group, partition).unsure.push(commit);
   }
 
-  /** @param before What was newest when the member sent it. */
+  /** @param before Latest acknowledged commit at the time the member sent `commit`. */
   acknowledged(
     group: string,
     partition: number,
@@ -46,12 +46,12 @@ export class GroupOffsets {
   ): void {
     const facts = { group, partition, before, commit };
     const isReplaced = before !== undefined && hasReplaced(before, commit);
-    holds(!isReplaced, 'I26', 'a member that was replaced commits no more', facts);
+    holds(!isReplaced, 'I26', 'a commit from a fenced member must be rejected', facts);
     const place = this.#at(group, partition);
     if (place.newest === undefined || !hasReplaced(place.newest, commit)) place.newest = commit;
   }
 
-  /** @param before What was newest when the read began. */
+  /** @param before Latest acknowledged commit at the time the offset fetch started. */
   read(
     group: string,
     partition: number,
@@ -60,15 +60,15 @@ export class GroupOffsets {
   ): void {
     if (before === undefined) return;
     const facts = { group, partition, before, told };
-    holds(told !== undefined, 'I26', 'no committed offset of a group is lost', facts);
+    holds(told !== undefined, 'I26', "a consumer group's committed offset must not be lost", facts);
     const { generation = -1, offset } = told;
     const isNewer =
       generation > before.generation || (generation === before.generation && offset >= before.offset);
-    // A member may overtake its own commit, of which it never heard.
+    // A member's own earlier commit with an unknown outcome may be applied after its later commit.
     const isOwn = this.#at(group, partition).unsure.some(
       (each) => each.process === before.process && each.generation === generation && each.offset === offset,
     );
-    holds(isNewer || isOwn, 'I26', 'no committed offset of a group goes back', facts);
+    holds(isNewer || isOwn, 'I26', "a consumer group's committed offset must not move backwards", facts);
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * What must follow once the faults have stopped: L1, one leader per group; L2, all replicas are equal; L8, with
- * the leader balance on, the preferred brokers lead.
+ * Checks that the cluster converges after the faults stop. Each Raft group must have one leader (L1) and identical
+ * replicas (L2). If leader balancing is enabled, the preferred leaders must lead (L8).
  */
 
 import type { ClusterState } from '../../src/cluster/cluster-state.js';
@@ -10,10 +10,10 @@ import { asGroupId, asLogIndex, type BrokerId, type Entry } from '../../src/raft
 import type { ReplicaView } from './replica-view.js';
 import { holds } from './violation.js';
 
-/** Bytes that are read at a time. */
+/** Maximum number of bytes in one log read. */
 const READ_BYTES = 1_000_000;
 
-/** Why a group is not at rest; undefined when it is. */
+/** Returns the reason why a Raft group has not converged, or undefined if it has. */
 export function unrest(
   group: number,
   replicas: readonly ReplicaView[],
@@ -25,7 +25,7 @@ export function unrest(
   if (leader === undefined || leaders.length > 1) {
     const each = replicas.map(
       ({ broker, host: { raft } }) =>
-        `${broker} ${raft.role} of ${String(raft.leader)} t${String(raft.term)} ${String(raft.commitIndex)}/${String(raft.lastIndex)} of ${raft.voters.join()}`,
+        `${broker} ${raft.role} (leader ${String(raft.leader)}, term ${String(raft.term)}, commit/last index ${String(raft.commitIndex)}/${String(raft.lastIndex)}, voters ${raft.voters.join()})`,
     );
     return `L1: ${name} has ${String(leaders.length)} leaders: ${each.join('; ')}`;
   }
@@ -35,27 +35,31 @@ export function unrest(
   const learners = membership.learners.filter((id) => !lost.has(id));
   const members = thoseAtRest(replicas, lost);
   const here = members.map(({ broker }) => broker);
-  if (learners.length > 0) return `L2: ${name} still has the learners ${learners.join()}`;
+  if (learners.length > 0) return `L2: ${name} still has learners: ${learners.join()}`;
   if (here.length !== voters.length || !voters.every((voter) => here.includes(voter)))
-    return `L2: ${name} has the voters ${voters.join()}, replicas on ${here.join()}, led by ${leader.broker}`;
+    return `L2: ${name} has voters ${voters.join()} but replicas on ${here.join()} (leader ${leader.broker})`;
   for (const { host, broker } of members) {
     const { raft } = host;
     if (raft.leader !== leader.broker || raft.term !== term)
-      return `L1: ${broker} follows another leader in ${name}`;
+      return `L1: ${broker} follows a different leader or term in ${name}`;
     if (
       host.log.lastIndex !== lastIndex ||
       raft.lastIndex !== lastIndex ||
       raft.commitIndex !== commitIndex ||
       commitIndex !== lastIndex
     ) {
-      return `L2: ${broker} is at ${String(raft.commitIndex)}/${String(raft.lastIndex)} of ${String(lastIndex)} in ${name}`;
+      return `L2: ${broker} has commit/last index ${String(raft.commitIndex)}/${String(raft.lastIndex)} in ${name}, but the leader's last index is ${String(lastIndex)}`;
     }
   }
-  if (leader.host.raft.transferTarget !== undefined) return `I20: ${name} is still being handed over`;
+  if (leader.host.raft.transferTarget !== undefined)
+    return `I20: a leadership transfer is still in progress in ${name}`;
   return undefined;
 }
 
-/** A move to a disk that is lost does not end: the replica that was to go stays, and is no member any more. */
+/**
+ * Returns the replicas that are expected to converge. A reassignment to a broker with a lost disk never completes,
+ * so the outgoing replica remains on its broker. In that case only the voters are returned.
+ */
 export function thoseAtRest(
   replicas: readonly ReplicaView[],
   lost: ReadonlySet<BrokerId>,
@@ -65,7 +69,10 @@ export function thoseAtRest(
   return isHeldUp ? replicas.filter(({ broker }) => membership.voters.includes(broker)) : replicas;
 }
 
-/** Why the metadata does not see a group in its place; undefined when it does, or when a lost disk holds it up. */
+/**
+ * Returns the reason why the cluster metadata shows a Raft group's replica assignment as incomplete. Returns
+ * undefined if the assignment is complete or a lost disk blocks it.
+ */
 export function unsettled(
   group: number,
   state: ClusterState,
@@ -75,12 +82,12 @@ export function unsettled(
   const concerned = [...replicas, ...target, ...(membership?.voters ?? state.clusterMembership.voters)];
   if (concerned.some((id) => lost.has(id)) || isSettled(state, asGroupId(group))) return undefined;
   const words = JSON.stringify(state.assignment(asGroupId(group)) ?? state.clusterMembership);
-  return `L2: group ${String(group)} is not where it belongs: ${words}`;
+  return `L2: the replica assignment of group ${String(group)} is incomplete: ${words}`;
 }
 
 /**
- * L8: why a group is not led as it should be; undefined when it is, or when the broker that should cannot: it
- * leaves the cluster, or does not run.
+ * Returns a message if a Raft group is not led by its preferred leader (L8). Returns undefined if it is, or if the
+ * preferred leader is not running or not active.
  */
 export function astray(
   group: number,
@@ -93,10 +100,13 @@ export function astray(
   if (preferred === undefined || preferred === leader.broker) return undefined;
   const runs = replicas.some(({ broker }) => broker === preferred);
   if (!runs || state.brokers.get(preferred)?.status !== 'ACTIVE') return undefined;
-  return `L8: group ${String(group)} is led by ${leader.broker}, and should be by ${preferred}`;
+  return `L8: group ${String(group)} is led by ${leader.broker} instead of its preferred leader ${preferred}`;
 }
 
-/** L2: replicas at rest are equal entry by entry behind their snapshots, read from the log and not from memory. */
+/**
+ * Checks that converged replicas have identical entries after their snapshots (L2). Entries are read from the
+ * stored log and not from the Raft core's memory.
+ */
 export function checkEqual(group: number, replicas: readonly ReplicaView[]): void {
   const [first, ...others] = replicas;
   if (first === undefined) return;
@@ -106,7 +116,7 @@ export function checkEqual(group: number, replicas: readonly ReplicaView[]): voi
     const found = entriesOf(other).filter(({ index }) => index >= from);
     const at = expected.findIndex((entry, i) => !isEqual(entry, found[i]));
     const facts = { group, a: first.broker, b: other.broker, at, lengths: [expected.length, found.length] };
-    holds(at === -1 && found.length === expected.length, 'L2', 'replicas are equal entry by entry', facts);
+    holds(at === -1 && found.length === expected.length, 'L2', 'replicas must have identical entries', facts);
   }
 }
 

@@ -1,4 +1,7 @@
-/** I9, log matching: entries of equal index and term are equal everywhere, and so is all before them. */
+/**
+ * Checks Raft's log matching property (I9): if two logs have an entry with the same index and term, they are
+ * identical up to that entry.
+ */
 
 import { decodeDeleteRecords } from '../../src/log/delete-records.js';
 import { decodeOffsetCommit } from '../../src/log/offset-commit.js';
@@ -11,7 +14,7 @@ import type { ReplicaChange, ReplicaView } from './replica-view.js';
 import { holds } from './violation.js';
 import { DamagedSegmentError } from '../../src/storage/format/damaged-segment-error.js';
 
-/** The consumer group whose offsets clients commit. */
+/** Name of the consumer group for which the standalone consumers commit offsets. */
 export const CONSUMER_GROUP = 'readers';
 
 export interface KnownEntry {
@@ -21,7 +24,7 @@ export interface KnownEntry {
 }
 
 export class LogMatching {
-  /** By group, then index, then term: every entry that was in any log. */
+  /** Every entry seen in any replica's log, by Raft group, index and term. */
   readonly #known = new Map<number, Map<number, KnownEntry>[]>();
 
   entry(group: number, index: number, term: number): KnownEntry | undefined {
@@ -47,7 +50,10 @@ export class LogMatching {
     }
   }
 
-  /** Where a segment is damaged, what others had there: it is mended with that. */
+  /**
+   * Reads entries from a log. If the segment is corrupt, returns the entry seen earlier at that index and term,
+   * which is the entry that repair will restore.
+   */
   #read(group: number, log: GroupLog, from: LogIndex): readonly Entry[] {
     try {
       return log.entries(from, asLogIndex(log.lastIndex + 1), Number.MAX_SAFE_INTEGER);
@@ -70,14 +76,19 @@ export class LogMatching {
       return;
     }
     const facts = { group, index, term, broker };
-    holds(known.previousTerm === previousTerm, 'I9', 'logs that are equal here are equal before', facts);
+    holds(
+      known.previousTerm === previousTerm,
+      'I9',
+      'logs that match at an index must match at all earlier indexes',
+      facts,
+    );
     const isSame = known.kind === kind && equal(known.payload, payload);
     const isLeft = isCompacted && mayBeLeftOf(known, entry);
-    holds(isSame || isLeft, 'I9', 'one entry per index and term', facts);
+    holds(isSame || isLeft, 'I9', 'entries with the same index and term must be identical', facts);
   }
 }
 
-/** Whether an entry of a cleaned log is what may be left of `whole`: fewer records, or a no-op. */
+/** Returns whether log compaction could have reduced `whole` to the given entry: a smaller batch or a no-op. */
 function mayBeLeftOf(whole: KnownEntry, { kind, payload }: Pick<KnownEntry, 'kind' | 'payload'>): boolean {
   if (kind === ENTRY_KIND.NOOP) return whole.kind !== ENTRY_KIND.MEMBERSHIP;
   if (kind !== ENTRY_KIND.RECORD_BATCH || whole.kind !== kind) return false;
@@ -96,30 +107,32 @@ function equal(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
-/** The records of an entry, as offset and value; none for an entry that holds no batch. */
+/**
+ * Returns the offset and value of each record in an entry, or an empty array if the entry is not a record batch.
+ */
 export function recordsOf({ kind, payload }: KnownEntry): [offset: number, value: number][] {
   if (kind !== ENTRY_KIND.RECORD_BATCH) return [];
   return decodeRecordBatch(payload).map(({ offset, value }) => [offset, valueOf(value)]);
 }
 
-/** What an entry commits for a consumer group; undefined where it does not. */
+/** Returns the offset that an entry commits for a consumer group, or undefined if it commits none. */
 export function committedOffsetOf({ kind, payload }: KnownEntry, consumerGroup: string): number | undefined {
   if (kind !== ENTRY_KIND.COMMIT_OFFSETS) return undefined;
   const { group, offset } = decodeOffsetCommit(payload);
   return group === consumerGroup ? offset : undefined;
 }
 
-/** Up to where an entry deletes records; 0 where it does not. */
+/** Returns the offset below which an entry deletes records, or 0 for other kinds of entry. */
 export function deletedBelow({ kind, payload }: KnownEntry): number {
   return kind === ENTRY_KIND.DELETE_RECORDS ? decodeDeleteRecords(payload).beforeOffset : 0;
 }
 
-/** The voters of a membership entry; undefined for another one. */
+/** Returns the voters of a membership entry, or undefined for other kinds of entry. */
 export function votersOf({ kind, payload }: KnownEntry): readonly string[] | undefined {
   return kind === ENTRY_KIND.MEMBERSHIP ? decodeMembership(payload).voters : undefined;
 }
 
-/** The number that a client wrote: the first eight bytes. */
+/** Decodes the unique number that a simulated producer writes to the first eight bytes of a record value. */
 export function valueOf(bytes: Uint8Array | undefined): number {
   if (bytes === undefined || bytes.length < 8) return -1;
   return Number(new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(0));

@@ -1,6 +1,7 @@
 /**
- * I11: a membership waits until the one before it, and an entry of the leader's own term, are committed; I12: a
- * leader has the votes of a quorum of the voters that were in force.
+ * Checks membership changes and elections. A leader may propose a membership only after the previous membership and
+ * an entry of its own term are committed (I11). A leader must have votes from a quorum of the active membership
+ * (I12).
  */
 
 import type { Committed, MembershipAt } from './committed.js';
@@ -9,7 +10,7 @@ import { holds } from './violation.js';
 
 export class Memberships {
   readonly #committed: Committed;
-  /** Who voted, as "group/term/candidate". */
+  /** Brokers that granted a vote, keyed by "group/term/candidate". */
   readonly #votes = new Map<string, Set<string>>();
 
   constructor(committed: Committed) {
@@ -28,13 +29,19 @@ export class Memberships {
       const { terms } = this.#committed.chain(group);
       const earlier = memberships.at(-2)?.index ?? 0;
       const facts = { group, broker, newest: newest.index, earlier, committed: terms.length - 1 };
-      holds(earlier < terms.length, 'I11', 'a membership waits for the one before', facts);
-      // No other leader can have proposed one before the first entry, which is that of a founder.
+      holds(
+        earlier < terms.length,
+        'I11',
+        'a membership change must wait until the previous one is committed',
+        facts,
+      );
+      // Index 1 is exempt. The initial leader writes it, so no other leader can have proposed an earlier
+      // membership.
       const isOwn = role === 'leader' && newest.term === term && newest.index > 1;
       holds(
         !isOwn || (terms.at(-1) ?? 0) >= term,
         'I11',
-        'a new leader commits before it changes members',
+        'a new leader must commit an entry in its term before it changes the membership',
         facts,
       );
     }
@@ -45,17 +52,12 @@ export class Memberships {
     const { group, term, broker } = view;
     const votes = this.#votes.get(`${String(group)}/${String(term)}/${broker}`) ?? new Set([broker]);
     const known = this.#committed.membershipsOf(view).slice(-2);
-    // Each replica of a partition gives its first vote to the founder by being made.
+    // The initial leader needs no vote messages, because every replica is created with a vote for it in term 1.
     const isFounder = ({ index, voters }: MembershipAt): boolean =>
       term === 1 && index === 0 && voters[0] === broker;
     const wins = ({ voters }: MembershipAt): boolean =>
       2 * voters.filter((voter) => votes.has(voter)).length > voters.length;
     const facts = { group, term, broker, votes: [...votes], known };
-    holds(
-      known.some(isFounder) || known.some(wins),
-      'I12',
-      'a leader has the votes of a quorum of the voters',
-      facts,
-    );
+    holds(known.some(isFounder) || known.some(wins), 'I12', 'a leader must have votes from a quorum', facts);
   }
 }

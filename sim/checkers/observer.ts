@@ -1,4 +1,4 @@
-/** Looks at the replicas of a broker after each event of it, and has every checker see what changed. */
+/** Inspects a broker's replicas after each event on that broker, and passes the changes to the checkers. */
 
 import type { Broker } from '../../src/broker/broker.js';
 import { configInForce, isCompacted } from '../../src/cluster/topic-config.js';
@@ -35,11 +35,11 @@ export class Observer {
   readonly probes = new Probes();
   readonly machines = new StateMachines(this.committed);
   readonly #views = new Map<BrokerId, Map<GroupId, ReplicaView>>();
-  /** Each disk that a broker has or had, with its incarnation. */
+  /** Every disk that a broker has used, with its incarnation. */
   readonly #disks = new Map<SimDisk, { readonly broker: BrokerId; readonly incarnation: string }>();
   readonly #initial = new Map<number, readonly BrokerId[]>();
   readonly #deleted = new Set<number>();
-  /** Disks that the cluster metadata has named at some time. */
+  /** Incarnations that have ever been registered in the cluster metadata. */
   readonly #registered = new Set<string>();
   readonly #initialBrokers: () => readonly BrokerId[];
   readonly #onChange: (process: SimProcess, view: ReplicaView, wasRole: string) => void;
@@ -85,7 +85,7 @@ export class Observer {
       this.#memberships.voted(group, message.requestedTerm, message.to, process.id);
     }
     if (message.kind === 'append') {
-      // What left while its sender led on; a deposed leader has no progress any more.
+      // Count only appends whose sender still leads that term. A former leader no longer tracks follower progress.
       const raft = this.#views.get(process.id)?.get(group)?.host.raft;
       const progress = raft?.term === message.term ? raft.progress.get(message.to) : undefined;
       const terms = this.#views.get(message.to)?.get(group)?.terms ?? [];
@@ -142,13 +142,13 @@ export class Observer {
     }
   }
 
-  /** A replica is gone from its broker, with its disk's part. One that counts in a quorum stays (B5). */
+  /** Handles the deletion of a replica and its data. A voter's replica may be deleted only with its topic (B5). */
   #dropped(broker: BrokerId, group: GroupId, isDeleted: boolean): void {
     if (isDeleted) this.#deleted.add(group);
     this.#promises.dropped(broker, group);
     const voters = this.committed.chain(group).memberships.at(-1)?.voters ?? [];
     const facts = { group, broker, voters };
-    holds(isDeleted || !voters.includes(broker), 'I2', 'a replica that counts is not dropped', facts);
+    holds(isDeleted || !voters.includes(broker), 'I2', "a voter's replica must not be deleted", facts);
   }
 
   #look(process: SimProcess, view: ReplicaView): void {

@@ -1,4 +1,4 @@
-/** I14: a replica's pointers keep their order. */
+/** Checks the ordering of a replica's log indexes and offsets, for example applied <= commit <= last (I14). */
 
 import type { PartitionLog } from '../../src/log/partition-log.js';
 import type { ReplicaView } from './replica-view.js';
@@ -12,7 +12,12 @@ export function checkPointers(
   if (isOrdered([applied, commit, last]) && base <= commit && durable <= last && isLogOrdered(log)) return;
   const facts = { group, broker, base, applied, commit, durable, last };
   const { logStartOffset: start, highWatermark, logEndOffset: end } = log ?? {};
-  throw new Violation('I14', 'pointers keep their order', { ...facts, start, highWatermark, end });
+  throw new Violation('I14', "a replica's log indexes and offsets must be correctly ordered", {
+    ...facts,
+    start,
+    highWatermark,
+    end,
+  });
 }
 
 function isLogOrdered(log: PartitionLog | undefined): boolean {

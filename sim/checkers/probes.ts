@@ -1,31 +1,35 @@
-/** L4: a leader finds where a follower's log agrees with its own within a bounded number of probes. */
+/**
+ * Checks that a leader finds the point at which a follower's log matches its own in a bounded number of probes
+ * (L4).
+ */
 
 import type { Append } from '../../src/raft/messages.js';
 import type { Progress } from '../../src/raft/progress.js';
 import { holds } from './violation.js';
 
-/** Places beyond those that the terms of two logs give. */
+/** Number of probes allowed in addition to one for each term in the two logs. */
 const PLACES_MORE = 3;
 
-/** One way back through the leader's log. */
+/** One backward search through the leader's log for a follower's match index. */
 interface Search {
-  /** Where it has probed, descending. A probe that is sent again goes to the same place. */
+  /** Log indexes probed so far, in descending order. A retried probe is recorded only once. */
   readonly places: number[];
   distinctTerms: number;
 }
 
 /**
- * Counted is what the leader asks, and not what a follower refuses: appends that arrive late, after the end of
- * their stream, were pipelined from a known match, and one of them is refused at each index without that
- * anybody probes there. A search belongs to what the leader knows of one disk of a follower, so another disk
- * begins another search; so does a match that was found and lost with the link.
+ * Counts the probes that leaders send. Follower rejections are not counted, because pipelined appends that arrive
+ * after their stream has closed can be rejected at every index without any probing.
+ *
+ * A search belongs to the leader's progress state for one incarnation of a follower. A new search starts when the
+ * follower's disk is replaced, or when the link fails after a match was found.
  */
 export class Probes {
   readonly #searches = new WeakMap<Readonly<Progress>, Search>();
-  /** Most places at which one leader probed in one search, the first left out. */
+  /** Highest number of probes in any one search, excluding its first probe. */
   most = 0;
 
-  /** @param distinctTerms Terms along the follower's log: each costs one place, and so do those of the leader's. */
+  /** @param distinctTerms Number of terms in the follower's log. Each term in either log may cost one probe. */
   asked(group: number, append: Append, progress: Readonly<Progress>, distinctTerms: number): void {
     if (progress.state !== 'probe') {
       this.#searches.delete(progress);
@@ -35,7 +39,7 @@ export class Probes {
     let search = this.#searches.get(progress);
     const last = search?.places.at(-1);
     if (last === place) return;
-    // It only goes back: a probe further on begins behind a match.
+    // A search only moves backwards, so a probe at a higher index starts a new search.
     if (search === undefined || (last !== undefined && place > last)) search = { places: [], distinctTerms };
     this.#searches.set(progress, search);
     search.places.push(place);
@@ -43,6 +47,11 @@ export class Probes {
     const refused = search.places.length - 1;
     if (refused > this.most) this.most = refused;
     const facts = { group, from, to, term, places: search.places, distinctTerms: search.distinctTerms };
-    holds(refused <= 2 * search.distinctTerms + PLACES_MORE, 'L4', 'a probe goes back term by term', facts);
+    holds(
+      refused <= 2 * search.distinctTerms + PLACES_MORE,
+      'L4',
+      'a leader must backtrack by term, not by entry, when it probes a follower',
+      facts,
+    );
   }
 }

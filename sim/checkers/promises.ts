@@ -1,7 +1,10 @@
 /**
- * What brokers promise to each other and must keep: I2, nothing is claimed that the disk has not synced;
- * I13, one vote per term and no term forgotten; I21, a wiped disk does not vote; I23, a restart recovers
- * what was synced, and nothing else is on the disk then.
+ * Checks the durability of the state that brokers report to each other:
+ *
+ * - I2: a message reports only state that is synced to disk.
+ * - I13: a replica votes once per term and never forgets a term.
+ * - I21: a broker with a wiped disk does not vote.
+ * - I23: a restart recovers exactly the synced state.
  */
 
 import type { Message } from '../../src/raft/messages.js';
@@ -13,9 +16,9 @@ import type { ReplicaView } from './replica-view.js';
 import { holds } from './violation.js';
 
 interface Promised {
-  /** Highest term named in a message that needs the term on disk. */
+  /** Highest term sent in a message that requires the term to be on disk. */
   term: number;
-  /** Every vote under this name, and those that the present replica, on the present disk, must remember. */
+  /** By term: all votes cast under this broker ID, and those that the current replica and disk must remember. */
   readonly votes: Map<number, string>;
   readonly remembered: Map<number, string>;
 }
@@ -26,15 +29,15 @@ interface Durable {
 }
 
 export class Promises {
-  /** By broker and group; a broker keeps its promises under its name, whatever disk it has. */
+  /** Reported terms and votes, keyed by "broker/group". Votes bind the broker ID even if its disk is replaced. */
   readonly #promised = new Map<string, Promised>();
-  /** What the replicas of a broker said was on disk when it died, by broker. */
+  /** Durable index and term that each replica reported when its process died, by broker. */
   readonly #durable = new Map<string, Map<GroupId, Durable>>();
-  /** Brokers whose disk was wiped: they have forgotten what they promised. */
+  /** Brokers whose disk was wiped, and which have therefore lost their terms and votes. */
   readonly #wiped = new Set<string>();
 
   sent(process: SimProcess, group: GroupId, message: Message, isRegistered: boolean): void {
-    // A pre-vote promises nothing: its term is one that nobody is in yet.
+    // A pre-vote request needs no durable state, because the sender has not entered the term that it names.
     if (message.kind === 'voteRequest' && message.preVote) return;
     const { id } = process;
     const { image } = process.options.disk;
@@ -44,7 +47,7 @@ export class Promises {
     if (message.kind === 'voteRequest') this.#vote(promised, id, group, message.term, id);
     else if (message.kind === 'voteReply' && message.granted && !message.preVote) {
       const { term, requestedTerm, to } = message;
-      holds(isRegistered || !this.#wiped.has(id), 'I21', 'a wiped disk does not vote', {
+      holds(isRegistered || !this.#wiped.has(id), 'I21', 'a broker with a wiped disk must not vote', {
         group,
         broker: id,
         term,
@@ -62,13 +65,18 @@ export class Promises {
     candidate: string,
   ): void {
     const before = votes.get(term);
-    holds(before === undefined || before === candidate, 'I13', 'one vote per term, over restarts too', {
-      group,
-      broker,
-      term,
-      before,
-      candidate,
-    });
+    holds(
+      before === undefined || before === candidate,
+      'I13',
+      'a replica must vote only once per term, even across restarts',
+      {
+        group,
+        broker,
+        term,
+        before,
+        candidate,
+      },
+    );
     votes.set(term, candidate);
     remembered.set(term, candidate);
   }
@@ -84,7 +92,7 @@ export class Promises {
     return promised;
   }
 
-  /** The process ends; its replicas are as they are. */
+  /** Records the durable index of each replica of a dying process, for comparison after the restart. */
   died({ id }: SimProcess, views: readonly ReplicaView[]): void {
     this.#durable.set(
       id,
@@ -97,19 +105,20 @@ export class Promises {
     );
   }
 
-  /** The disk is gone, and with it what was on it. */
+  /** Discards the expectations for a broker whose disk was lost. */
   wiped(broker: string): void {
     this.#durable.delete(broker);
     this.#wiped.add(broker);
     for (const [key, promised] of this.#promised) {
       if (!key.startsWith(`${broker}/`)) continue;
       forget(promised);
-      // What it asked for itself elects nobody any more; had it been elected, a second leader would show (I3).
+      // The broker's votes for itself can no longer elect it. If it was already elected, the I3 check detects a
+      // second leader.
       for (const [term, candidate] of promised.votes) if (candidate === broker) promised.votes.delete(term);
     }
   }
 
-  /** The replica is gone by the word of the metadata. */
+  /** Discards the expectations for a replica that was deleted after a metadata change. */
   dropped(broker: string, group: GroupId): void {
     forget(this.#of(broker, group));
   }
@@ -124,21 +133,29 @@ export class Promises {
       const found = groups.get(group);
       const facts = { group, broker: id, index, term, last: found?.log.lastIndex };
       if (index === 0) continue;
-      holds(found !== undefined, 'I23', 'a durable group is recovered', facts);
-      holds(found.log.lastIndex >= index, 'I23', 'a restart recovers all that was durable', facts);
-      // A snapshot that was written last may stand for it.
+      holds(
+        found !== undefined,
+        'I23',
+        'a restart must recover every Raft group that has durable entries',
+        facts,
+      );
+      holds(found.log.lastIndex >= index, 'I23', 'a restart must recover all durable entries', facts);
+      // A later snapshot may have replaced the entry.
       if (index < found.log.firstIndex - 1) continue;
-      // A snapshot was about to take the place of the log, which the replica knew no more.
+      // The replica no longer knew the entry's term, because a snapshot was about to replace its log.
       if (term === undefined) continue;
       const at = Number(found.log.termAt(asLogIndex(index)));
-      holds(at === term, 'I23', 'a restart recovers what was durable', { ...facts, at });
+      holds(at === term, 'I23', 'a recovered entry must have the same term as before the restart', {
+        ...facts,
+        at,
+      });
     }
     for (const [group, { hardState }] of groups) {
       const promised = this.#of(id, group);
       const facts = { group, broker: id, promised: promised.term, recovered: hardState.term };
-      holds(hardState.term >= promised.term, 'I13', 'no term is forgotten over a restart', facts);
+      holds(hardState.term >= promised.term, 'I13', 'the term must survive a restart', facts);
       const vote = promised.remembered.get(hardState.term);
-      holds(vote === undefined || vote === hardState.votedFor, 'I13', 'no vote is forgotten over a restart', {
+      holds(vote === undefined || vote === hardState.votedFor, 'I13', 'a vote must survive a restart', {
         ...facts,
         vote,
         votedFor: hardState.votedFor,
@@ -147,13 +164,16 @@ export class Promises {
   }
 }
 
-/** The replica is no more. Its votes stay known: one made anew, or on another disk, must not vote again. */
+/**
+ * Clears the state that a deleted replica had to remember. Its votes are retained, because a recreated replica must
+ * not vote for another candidate in the same term.
+ */
 function forget(promised: Promised): void {
   promised.term = 0;
   promised.remembered.clear();
 }
 
-/** I2: what a message says of its sender's term, vote and log was synced before it left. */
+/** Checks that the term, vote and log position in a message were synced before the message was sent (I2). */
 function checkClaim(
   broker: string,
   group: GroupId,
@@ -162,33 +182,39 @@ function checkClaim(
   synced: SyncedGroup | undefined,
 ): void {
   const { kind, term } = message;
-  // What was on the way when its topic was deleted concerns nobody.
+  // Ignore messages that were pending when the replica was deleted with its topic.
   if (image.dropped.has(group)) return;
   const onDisk = synced?.term ?? 0;
   const facts = { group, broker, kind, term, onDisk };
-  holds(onDisk >= term, 'I2', 'a term is on disk before it is named', facts);
+  holds(onDisk >= term, 'I2', 'a term must be on disk before it is sent in a message', facts);
   if (kind === 'voteRequest') {
     const vote = synced?.votes.get(term);
-    // It may leave when a later term is on disk too, in whose write this vote went under: that term keeps the
-    // candidate from voting in this one just as well, and I13 sees to it that it never did for another.
+    // The write of a later term may have superseded the vote. That term also prevents another vote in this term,
+    // and the I13 check verifies that the candidate never voted for another broker.
     const isKept = vote === broker || (vote === undefined && onDisk > term);
-    holds(isKept, 'I2', 'a candidate has its own vote on disk', { ...facts, vote });
+    holds(isKept, 'I2', "a candidate's own vote must be on disk before it requests votes", {
+      ...facts,
+      vote,
+    });
   } else if (kind === 'voteReply' && message.granted && !message.preVote) {
     const vote = synced?.votes.get(message.requestedTerm);
-    // A later term on disk keeps it from voting in this one again just as well.
+    // A later term on disk also prevents a second vote in this term.
     const isKept = vote === message.to || onDisk > message.requestedTerm;
-    holds(isKept, 'I2', 'a vote is on disk before it is given', { ...facts, vote });
+    holds(isKept, 'I2', 'a vote must be on disk before it is granted', { ...facts, vote });
   } else if (kind === 'snapshotReply' && message.installed) {
     const has = image.everHad(group, message.snapshotIndex, term);
-    holds(has, 'I2', 'a snapshot is on disk before it is acknowledged', { ...facts, message });
+    holds(has, 'I2', 'a snapshot must be on disk before it is acknowledged', { ...facts, message });
   } else if (kind === 'appendReply' && message.accepted) {
     const { matchIndex: match } = message;
-    // It may have been replaced since, by a leader of a later term: it had to be there first.
-    holds(image.everHad(group, match, term), 'I2', 'what is acknowledged is on disk', { ...facts, match });
+    // A later leader may have overwritten the entry since, so check that it was synced at some point.
+    holds(image.everHad(group, match, term), 'I2', 'an entry must be on disk before it is acknowledged', {
+      ...facts,
+      match,
+    });
   }
 }
 
-/** I23: recovery loses nothing that was synced, and makes durable all that it takes over. */
+/** Checks that recovery loses no synced data and syncs all the data that it recovers (I23). */
 function checkImage(
   broker: string,
   before: JournalPlace,
@@ -196,20 +222,30 @@ function checkImage(
   groups: ReadonlyMap<GroupId, RecoveredGroup>,
 ): void {
   const isWhole = end.sequence > before.sequence || (end.sequence === before.sequence && end.at >= before.at);
-  holds(isWhole, 'I23', 'no synced frame is gone after a restart', { broker, before, end });
+  holds(isWhole, 'I23', 'a synced frame must survive a restart', { broker, before, end });
   for (const [number, { term, votedFor, terms, base }] of synced) {
     const found = groups.get(asGroupId(number));
     const here = found?.hardState;
     const facts = { broker, group: number, term, votedFor, last: terms.length - 1, here };
-    holds(here?.term === term && here.votedFor === votedFor, 'I23', 'recovery takes what is synced', facts);
+    holds(
+      here?.term === term && here.votedFor === votedFor,
+      'I23',
+      'recovery must restore the synced term and vote',
+      facts,
+    );
     const last = Number(found?.log.lastIndex);
-    holds(last === terms.length - 1, 'I23', 'recovery takes the synced entries', { ...facts, found: last });
+    holds(last === terms.length - 1, 'I23', 'recovery must restore the synced last index', {
+      ...facts,
+      found: last,
+    });
     const first = Number(found?.log.firstIndex);
-    holds(first === base + 1, 'I23', 'recovery takes the synced snapshot', { ...facts, first, base });
+    holds(first === base + 1, 'I23', 'recovery must restore the synced snapshot', { ...facts, first, base });
     for (let index = found?.log.firstIndex ?? 1; index <= last; index++) {
       const at = Number(found?.log.termAt(asLogIndex(index)));
-      holds(at === terms[index], 'I23', 'recovery takes the synced entries', { ...facts, index, at });
+      holds(at === terms[index], 'I23', 'recovery must restore the synced entries', { ...facts, index, at });
     }
   }
-  holds(groups.size === synced.size, 'I23', 'recovery makes up no group', { broker });
+  holds(groups.size === synced.size, 'I23', 'recovery must restore only Raft groups that are on disk', {
+    broker,
+  });
 }

@@ -1,4 +1,4 @@
-/** What the checkers remember of one replica in one life of its broker, from one event to the next. */
+/** State that the checkers track between events for one replica in one broker process. */
 
 import type { RaftGroup } from '../../src/broker/multiraft/raft-group.js';
 import type { Role } from '../../src/raft/state.js';
@@ -15,42 +15,42 @@ export interface ReplicaView {
   readonly life: number;
   readonly group: GroupId;
   readonly host: RaftGroup;
-  /** Its topic keeps the last record of each key: entries may lack what others replaced. */
+  /** Whether the topic is compacted, in which case the log cleaner may have removed records from entries. */
   readonly isCompacted: boolean;
-  /** Incarnation with which this broker knows another to be registered; empty for none. */
+  /** Returns another broker's incarnation according to this broker's metadata, or '' if it is not registered. */
   readonly registered: (broker: BrokerId) => string;
-  /** Last entry that is gone, with a snapshot in its place. */
+  /** Last log index that a snapshot has replaced. */
   base: number;
-  /** `terms[i]` is the term of the entry at index i; 0 at index 0, and where a snapshot hides it. */
+  /** Term of each entry, by log index. The value is 0 at index 0 and for entries known only through a snapshot. */
   readonly terms: number[];
-  /** Membership entries in the log, ascending, as far as it was read. */
+  /** Membership entries read from the log so far, in log order. */
   readonly memberships: LoggedMembership[];
-  /** The state machine has the effects of entries up to here: a snapshot may be ahead of its index. */
+  /** Last log index reflected in the state machine. A snapshot's state can be ahead of the snapshot's index. */
   effect: number;
   term: number;
   role: Role;
   commit: number;
   applied: number;
   durable: number;
-  /** Up to here the committed entries were compared with what all agree on. */
+  /** Last log index that was compared with the Raft group's committed log. */
   compared: number;
-  /** Up to here the entries themselves were looked at; the core has entries before the log can be read. */
+  /** Last log index whose entry was read. The Raft core receives entries before they are readable from the log. */
   read: number;
 }
 
-/** What changed in an event. */
+/** Changes to a replica during one event. */
 export interface ReplicaChange {
   readonly view: ReplicaView;
-  /** As it was before; the view itself is as it is now. */
+  /** State before the event. `view` holds the current state. */
   readonly before: {
     readonly term: number;
     readonly role: Role;
     readonly commit: number;
     readonly last: number;
   };
-  /** First index that is new or was replaced; last + 1 for none. */
+  /** First log index that was appended or overwritten, or the last index + 1 if there is none. */
   readonly newFrom: number;
-  /** A snapshot took the place of the whole log. */
+  /** Whether a snapshot replaced the entire log. */
   readonly restored: boolean;
 }
 
@@ -82,7 +82,7 @@ export function newView(
   };
 }
 
-/** Brings the view up to date; undefined when nothing that checkers look at has changed. */
+/** Updates the view from the replica and returns the changes, or undefined if no checked state has changed. */
 export function refresh(view: ReplicaView): ReplicaChange | undefined {
   const { host, terms } = view;
   const { raft } = host;
@@ -109,14 +109,18 @@ export function refresh(view: ReplicaView): ReplicaChange | undefined {
   return { view, before, newFrom, restored };
 }
 
-/** Where two logs are equal they are equal before: only the end has to be looked at. */
+/**
+ * Copies the changed entry terms into the view and returns the first changed index. Because of the log matching
+ * property, only the tail of the log needs to be compared.
+ */
 function copyTerms(view: ReplicaView, base: number, restored: boolean): number {
   const { terms } = view;
   const { raft } = view.host;
   const last = raft.lastIndex;
   view.base = base;
   if (restored) {
-    // What was committed here stays known; nothing is known of the rest that the snapshot stands for.
+    // Keep the terms of entries that this replica had committed. The terms of the snapshot's other entries are
+    // unknown.
     terms.length = Math.min(terms.length, view.commit + 1);
     while (terms.length < base) terms.push(0);
     terms[base] = raft.termAt(asLogIndex(base)) ?? 0;

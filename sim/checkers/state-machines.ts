@@ -1,6 +1,6 @@
 /**
- * I17: state machines that have applied the same entries are equal; and a partition's is what the
- * committed entries come to, committed offsets and producers included, whoever leads.
+ * Checks that state machines that have applied the same entries are identical (I17). A partition's state, including
+ * committed offsets and producer state, must also match the committed log on every replica.
  */
 
 import type { Broker } from '../../src/broker/broker.js';
@@ -17,12 +17,12 @@ import { holds } from './violation.js';
 
 export class StateMachines {
   readonly #committed: Committed;
-  /** Of group 0, by the last entry that took effect: what the first replica there looked like. */
+  /** Cluster metadata as JSON, by last applied index, taken from the first replica to reach that index. */
   readonly #clusters = new Map<number, string>();
   #newest = 0;
-  /** By group, then by the last entry that took effect: what the first replica there knew of producers. */
+  /** Producer state by Raft group and last applied index, taken from the first replica to reach that index. */
   readonly #producers = new Map<number, Map<number, string>>();
-  /** Last entry of which a snapshot has the effect. */
+  /** Last log index that each snapshot's state reflects. */
   readonly #effects = new WeakMap<Snapshot, number>();
 
   constructor(committed: Committed) {
@@ -37,7 +37,7 @@ export class StateMachines {
       const { states } = this.#committed.chain(group);
       const expected = states[applied];
       const effects = states[effect];
-      // The commit index may run ahead of the entries that this checker has seen.
+      // The commit index can be ahead of the entries that this checker has seen.
       if (expected === undefined || effects === undefined) return;
       const here = {
         start: Number(log.logStartOffset),
@@ -46,11 +46,16 @@ export class StateMachines {
       };
       const facts = { group, applied, effect, broker: id, here, expected, effects };
       const start = Math.min(effects.start, here.end);
-      // A replica that is behind may lack the last batches up to there, and the producers that wrote them.
+      // A lagging replica of a compacted topic may lack the latest batches and the state of their producers.
       const isEnd = view.isCompacted ? here.end <= expected.end : here.end === expected.end;
-      holds(isEnd, 'I17', 'the high watermark is what the log comes to', facts);
-      holds(here.start === start, 'I17', 'deletions are what the log comes to', facts);
-      holds(here.offset === effects.offset, 'I17', 'no committed offset is lost or goes back', facts);
+      holds(isEnd, 'I17', 'the high watermark must match the committed log', facts);
+      holds(here.start === start, 'I17', 'the log start offset must match the committed log', facts);
+      holds(
+        here.offset === effects.offset,
+        'I17',
+        'the committed offset must match the committed log',
+        facts,
+      );
       if (!view.isCompacted) this.#checkProducers(view, effect, log);
       return;
     }
@@ -62,7 +67,7 @@ export class StateMachines {
       if (effect > this.#newest) this.#newest = effect;
     } else {
       const facts = { group, applied, effect, broker: id, known, here };
-      holds(known === here, 'I17', 'equal logs make equal states', facts);
+      holds(known === here, 'I17', 'replicas with the same log must have the same cluster metadata', facts);
     }
   }
 
@@ -73,18 +78,24 @@ export class StateMachines {
     const known = byEffect.get(effect);
     if (known === undefined) byEffect.set(effect, here);
     else
-      holds(known === here, 'I17', 'equal logs know equal producers', { group, effect, broker, known, here });
+      holds(known === here, 'I17', 'replicas with the same log must have the same producer state', {
+        group,
+        effect,
+        broker,
+        known,
+        here,
+      });
   }
 
-  /** The cluster metadata as far as any broker has ever applied it. */
+  /** Latest cluster metadata that any broker has applied. */
   get cluster(): ClusterState {
     const newest = this.#clusters.get(this.#newest);
     return newest === undefined ? new ClusterState() : ClusterState.fromJson(JSON.parse(newest));
   }
 
   /**
-   * Up to which entry the state machine has the effects: a snapshot may be ahead of its own index, and so may a
-   * checkpoint, as the partition says.
+   * Returns the last log index that the state machine reflects. It can exceed the applied index, because the state
+   * in a snapshot or a checkpoint can be ahead of the index at which it was taken.
    */
   #effectOf(view: ReplicaView, log: PartitionLog | undefined): number {
     const { host, applied } = view;
@@ -99,7 +110,10 @@ export class StateMachines {
   }
 }
 
-/** Short, as there is one for each entry: ids in order, epochs, and the last batch, on which all depend. */
+/**
+ * Summarizes producer state as each producer's ID, epoch and last batch. The summary is short because one is stored
+ * for every log index.
+ */
 function printed(producers: ReadonlyMap<number, ProducerWindow>): string {
   return [...producers]
     .map(([id, { epoch, batches }]) => {

@@ -1,4 +1,4 @@
-/** What is on the disks that a broker has, or had before it lost them. */
+/** Synced contents of the disks that brokers have used, including lost disks. */
 
 import type { DurableImage } from '../durable-image.js';
 
@@ -9,11 +9,12 @@ export interface SyncedDisk {
 }
 
 /**
- * The disks of a broker that may count for a replica whose metadata names `registered` as its incarnation, none when
- * that is empty: this one and those after it, of which the broker has told it itself (broker/peers.ts takes the word of a
- * peer whose metadata is newer). What an earlier one had counts no more (B34).
+ * Returns the disks of `broker` that may count towards a quorum: the disk with the incarnation `registered`, and
+ * any later disks. Later disks count because a broker accepts a new incarnation from a peer that has newer metadata
+ * (broker/peers/peers.ts). Earlier disks no longer count (B34). If `registered` is empty, returns all of the
+ * broker's disks.
  *
- * @param disks Of all brokers, in the order in which they were first used.
+ * @param disks Disks of all brokers, in order of first use.
  */
 export function disksThatCount(
   disks: readonly SyncedDisk[],

@@ -1,6 +1,6 @@
 /**
- * What the history of leadership tells is true: whoever it says led a term was elected in it, it tells of each
- * term once, and every broker has it under the same sequence.
+ * Checks the leadership history. Each recorded leader must have been elected in that term, each term must appear
+ * only once, and all brokers must store a change under the same sequence number.
  */
 
 import type { LeadershipChange } from '../../src/cluster/leadership-change.js';
@@ -10,31 +10,40 @@ import { holds } from './violation.js';
 
 export class ToldLeaderships {
   readonly #elections: ElectionSafety;
-  /** By sequence, as the first broker had it; undefined for one that was dropped before anybody looked. */
+  /**
+   * Changes by sequence number, as first observed. A change that was trimmed before it was observed is undefined.
+   */
   readonly #told: (LeadershipChange | undefined)[] = [];
-  /** The group and term of each. */
+  /** The "group/term" key of every observed change. */
   readonly #terms = new Set<string>();
 
   constructor(elections: ElectionSafety) {
     this.#elections = elections;
   }
 
-  /** Changes that were told of. */
+  /** Number of changes observed. */
   get count(): number {
     return this.#told.length;
   }
 
-  /** Looks at what a broker has that none had before, and that it agrees on the newest it has. */
+  /**
+   * Checks a broker's history entries that were not seen before, and that its latest entry matches other brokers.
+   */
   check(broker: string, history: LeadershipHistoryView): void {
     const { lastSequence, trimmedSequence } = history;
     for (let sequence = this.#told.length + 1; sequence <= lastSequence; sequence++) {
       const change = history.at(sequence);
-      holds(change !== undefined || sequence <= trimmedSequence, 'I17', 'the history has no gap', {
-        broker,
-        sequence,
-        trimmedSequence,
-        lastSequence,
-      });
+      holds(
+        change !== undefined || sequence <= trimmedSequence,
+        'I17',
+        'the leadership history must have no gaps',
+        {
+          broker,
+          sequence,
+          trimmedSequence,
+          lastSequence,
+        },
+      );
       if (change !== undefined) this.#checkNew(change);
       this.#told.push(change);
     }
@@ -42,22 +51,31 @@ export class ToldLeaderships {
     const known = this.#told[lastSequence - 1];
     if (newest === undefined || known === undefined) return;
     const same = newest.group === known.group && newest.term === known.term;
-    holds(same, 'I17', 'one sequence is one change', { broker, newest, known });
+    holds(same, 'I17', 'a sequence number must identify the same leader change on all brokers', {
+      broker,
+      newest,
+      known,
+    });
   }
 
   #checkNew(change: LeadershipChange): void {
     const { group, term, leader, previousLeader, previousTerm } = change;
     const key = `${String(group)}/${String(term)}`;
-    holds(!this.#terms.has(key), 'I17', 'a term is told of once', { change });
+    holds(!this.#terms.has(key), 'I17', 'a term must appear only once in the leadership history', { change });
     this.#terms.add(key);
     const led = this.#elections.leaderOf(group, term);
-    holds(led === leader, 'I3', 'whoever is told to lead was elected', { change, led });
+    holds(led === leader, 'I3', 'a leader in the leadership history must have been elected', { change, led });
     if (previousTerm === 0) return;
     const ledBefore = this.#elections.leaderOf(group, previousTerm);
-    holds(ledBefore === previousLeader, 'I3', 'whoever is told to have led was elected', {
-      change,
-      ledBefore,
-    });
-    holds(previousTerm < term, 'I13', 'terms rise', { change });
+    holds(
+      ledBefore === previousLeader,
+      'I3',
+      'a previous leader in the leadership history must have been elected',
+      {
+        change,
+        ledBefore,
+      },
+    );
+    holds(previousTerm < term, 'I13', 'a leader change must increase the term', { change });
   }
 }

@@ -1,7 +1,7 @@
-/** What a checker throws: a broken invariant of the cluster as a whole. */
+/** Thrown by a checker when a cluster-wide invariant is violated. */
 
 export class Violation extends Error {
-  /** Number of the invariant in the proof's list, such as I3. */
+  /** Invariant number, such as I3. The numbers are defined in docs/SIMULATOR.md. */
   readonly invariant: string;
 
   constructor(invariant: string, message: string, facts: Readonly<Record<string, unknown>> = {}) {

@@ -1,7 +1,9 @@
 /**
- * Looked at now and then instead of after every event, as it is about how long something lasts: I16, a
- * leader knows no more of a follower than its disk has; I20, no transfer outlives its bound; L5, a leader
- * without a quorum yields.
+ * Checks that run periodically instead of after every event, mainly because they measure durations:
+ *
+ * - I16: a leader's match index for a follower is on that follower's disk.
+ * - I20: a leadership transfer completes or times out.
+ * - L5: a leader without a quorum or with a stalled disk steps down.
  */
 
 import { LIMITS } from '../../src/broker/base/limits.js';
@@ -16,20 +18,25 @@ import { holds } from './violation.js';
 import { HEARTBEAT_INTERVAL_MS } from '../../src/broker/peers/liveness.js';
 import { DISK_STALL_MS } from '../../src/broker/health/disk-watch.js';
 
-/** Pause between two looks, in simulated time. */
+/** Interval between periodic checks, in simulated time. */
 export const WATCH_MS = 50;
-/** A transfer catches up, then blocks writes; both phases have an end. */
+/**
+ * Maximum duration of a leadership transfer: the catch-up timeout plus the time for which writes may be blocked.
+ */
 const TRANSFER_MS_MAX = DEFAULT_RAFT_TUNING.transferCatchUpMs + LIMITS.maxBlockMsDefault;
-/** L5: twice what it takes to miss a quorum and to give it up. */
+/** Maximum time to lead without a quorum (L5): twice the time needed to detect the loss and step down. */
 const ALONE_MS_MAX = 2 * (LIMITS.heartbeatTimeoutMsMax + DEFAULT_RAFT_TUNING.checkQuorumMs);
-/** L5: what a write may wait, a beat until that is seen, and a pass until it is acted on. */
+/**
+ * Maximum time to lead with a stalled disk (L5): the stall timeout, plus one heartbeat interval to detect the stall
+ * and one to step down.
+ */
 const STALLED_MS_MAX = DISK_STALL_MS + 2 * HEARTBEAT_INTERVAL_MS;
-/** Looks are apart, and a slow clock stretches every bound. */
+/** Tolerance factor for all time limits, which allows for the check interval and for slow clocks. */
 const SLACK = 1.3;
 
 interface Lasting {
   readonly what: string;
-  /** In the process's own running time: a pause ends nothing. */
+  /** Start time, measured in the process's running time, which excludes pauses. */
   readonly sinceMs: number;
 }
 
@@ -37,11 +44,11 @@ export class Watch {
   readonly #observer: Observer;
   readonly #network: Network;
   readonly #transfers = new Map<string, Lasting>();
-  /** Since when a replica has led without a quorum that could hear it. */
+  /** Time since which each leader has been unable to reach a quorum. */
   readonly #alone = new Map<string, Lasting>();
-  /** Since when a leader's disk has owed it the same sync. */
+  /** Time since which each leader's oldest pending fsync has been outstanding. */
   readonly #stalls = new Map<string, Lasting>();
-  /** Longest time for which a broker led while its disk did not answer. */
+  /** Longest time for which a broker remained leader while an fsync was pending. */
   longestStalledLeadMs = 0;
 
   constructor(observer: Observer, network: Network) {
@@ -65,11 +72,14 @@ export class Watch {
     }
   }
 
-  /** No disk here forgets anything unnoticed: whoever finds a leader that has was given a wrong one. */
+  /**
+   * Checks that no broker reports DIVERGED. Simulated disks never lose synced data undetectably, so that status
+   * means that a replica without all committed entries was elected.
+   */
   #checkMemory({ broker, id }: SimProcess): void {
     const found = broker?.readiness.causes.find(({ reason }) => reason === 'DIVERGED')?.message;
     const number = /\((?<number>I\d+)\)/.exec(found ?? '')?.groups?.['number'] ?? 'I7';
-    holds(found === undefined, number, 'whoever leads has all that is committed', { broker: id, found });
+    holds(found === undefined, number, 'a leader must have all committed entries', { broker: id, found });
   }
 
   #checkTransfer(process: SimProcess, { group, host, broker, life }: ReplicaView): void {
@@ -80,22 +90,22 @@ export class Watch {
     else {
       const ms = lasts(this.#transfers, key, what, process.activeMs);
       const facts = { group, broker, term, transferTarget, ms };
-      holds(ms <= TRANSFER_MS_MAX * SLACK, 'I20', 'a transfer ends', facts);
+      holds(ms <= TRANSFER_MS_MAX * SLACK, 'I20', 'a leadership transfer must complete or time out', facts);
     }
   }
 
   #checkProgress({ group, host, broker, terms, term, registered }: ReplicaView): void {
     for (const [peer, { match, next }] of host.raft.progress) {
       const facts = { group, broker, term, peer, match, next };
-      holds(match < next, 'I16', 'what matches is not sent again', facts);
+      holds(match < next, 'I16', 'the next index must be greater than the match index', facts);
       const disks = disksThatCount(this.#observer.images, peer, registered(peer));
       const images = disks.map(({ image }) => image);
       const has = match === 0 || images.some((image) => image.has(group, match, terms[match] ?? 0));
-      // A follower in a later term may have cut what it once had; this leader leads no more.
+      // A follower in a later term may have truncated the entry, in which case this leader is stale.
       const isCut = images.some(
         ({ groups, dropped }) => dropped.has(group) || (groups.get(group)?.term ?? 0) > term,
       );
-      holds(has || isCut, 'I16', 'a match is on the disk of the follower', facts);
+      holds(has || isCut, 'I16', "the entry at the match index must be on the follower's disk", facts);
     }
   }
 
@@ -114,24 +124,29 @@ export class Watch {
     }
     const what = `${String(term)} ${String(this.#network.bettermentsOf(broker))}`;
     const ms = lasts(this.#alone, key, what, process.activeMs);
-    holds(ms <= ALONE_MS_MAX * SLACK, 'L5', 'a leader without quorum yields', { group, broker, term, ms });
+    holds(ms <= ALONE_MS_MAX * SLACK, 'L5', 'a leader without a quorum must step down', {
+      group,
+      broker,
+      term,
+      ms,
+    });
   }
 
-  /** B27: no zombie leader with a hung disk. */
+  /** Checks that a leader with a stalled disk steps down (B27). */
   #checkStall({ options: { disk }, activeMs, id }: SimProcess): void {
     const sinceMs = disk.syncPendingSinceMs;
     if (sinceMs === undefined) return;
-    // A process that is paused meanwhile cannot yield, and does not lead anybody astray either.
+    // Exclude time spent paused, because a paused process can neither step down nor act as a leader.
     const ms = lasts(this.#stalls, id, String(sinceMs), activeMs);
     if (ms > this.longestStalledLeadMs) this.longestStalledLeadMs = ms;
-    holds(ms <= STALLED_MS_MAX * SLACK, 'L5', 'a leader whose disk does not answer yields', {
+    holds(ms <= STALLED_MS_MAX * SLACK, 'L5', 'a leader with a stalled disk must step down', {
       broker: id,
       ms,
     });
   }
 }
 
-/** For how long the same has been so. */
+/** Returns the time for which `key` has had the value `what`. A new value restarts the timer. */
 function lasts(since: Map<string, Lasting>, key: string, what: string, nowMs: number): number {
   const known = since.get(key);
   if (known?.what === what) return nowMs - known.sinceMs;

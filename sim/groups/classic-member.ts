@@ -1,4 +1,7 @@
-/** A member as Kafka's clients are: it joins, one of all assigns, and each sends heartbeats. */
+/**
+ * A group member that uses Kafka's classic protocol: members join, the group leader assigns partitions, and each
+ * member sends heartbeats.
+ */
 
 import { BellwetherError } from '../../src/errors/bellwether-error.js';
 import { isRefusal, type Joined, type MemberRef, type Refusal } from '../../src/groups/membership.js';
@@ -19,9 +22,9 @@ import {
 
 const SESSION_MS = 800;
 const REBALANCE_MS = 1_500;
-/** A join waits for all others, and for the generation to be stored. */
+/** Timeout for a join, which waits for all other members and for the new generation to be stored. */
 const JOIN_MS_MAX = 12_000;
-/** Pause between two looks whether the coordinator is there yet. */
+/** Interval between checks that the coordinator is still up. */
 const LOOK_MS = 20;
 const COMMIT_TIMEOUT_MS = 1_000;
 
@@ -32,7 +35,7 @@ export class ClassicMember implements GroupMember {
   #memberId = '';
   #generation = -1;
 
-  /** @param partitions How many the topic has. */
+  /** @param partitions Number of partitions in the topic. */
   constructor(context: MemberContext, partitions: number) {
     this.#context = context;
     this.#partitions = partitions;
@@ -92,7 +95,7 @@ export class ClassicMember implements GroupMember {
     return { generation, partitions };
   }
 
-  /** What the leader gives to each; which it begins with is another one in each generation. */
+  /** Computes the group leader's round-robin assignment. The starting member rotates with each generation. */
   #assign({ members, generation }: Joined): { memberId: string; assignment: Uint8Array }[] {
     const all = Array.from({ length: this.#partitions }, (_, partition) => partition);
     return members.map(({ memberId }, nth) => {
@@ -106,7 +109,7 @@ export class ClassicMember implements GroupMember {
     const answer = await ask(this.#context, this.#coordinator, async (service, caller, options) => ({
       refusal: await service.heartbeatGroup(caller, { group, ...this.#ref }, options),
     }));
-    // Whoever gets no answer asks who coordinates the group now.
+    // If the heartbeat fails, rejoin, which looks up the coordinator again.
     if (answer === undefined) return false;
     if (answer.refusal !== undefined) this.#refused(answer.refusal);
     return answer.refusal === undefined;
@@ -137,7 +140,7 @@ export class ClassicMember implements GroupMember {
     );
   }
 
-  /** Its coordinator notices as its session ends. */
+  /** Does nothing. The coordinator detects the failure when the session expires. */
   die(): void {}
 
   get #ref(): MemberRef {
@@ -150,7 +153,9 @@ export class ClassicMember implements GroupMember {
     if (refusal === 'unknownMember' || refusal === 'fencedInstance') this.#memberId = '';
   }
 
-  /** The answer to a call that may take long; undefined when it fails, or its broker is gone. */
+  /**
+   * Sends a long-running request to the coordinator. Resolves with undefined if it fails or the coordinator dies.
+   */
   async #wait<T>(serve: Serve<T>): Promise<T | undefined> {
     const { port } = this.#context;
     const isUp = port.connect(this.#coordinator);

@@ -1,6 +1,6 @@
 /**
- * Members of two consumer groups, one of each kind, that share the topic out: they join, read, commit, leave and die, and
- * some speak up again when others have taken their place.
+ * The consumer group workload. Two groups, one for each membership protocol, consume the topic. Members join,
+ * fetch, commit, leave and crash, and some send commits after they have been replaced.
  */
 
 import { GroupGenerations } from '../checkers/group-generations.js';
@@ -14,46 +14,51 @@ import { ask, type GroupMember, type MemberContext, type Share } from './group-m
 import { StreamMember } from './stream-member.js';
 
 const MEMBERS_OF_GROUP = 3;
-/** Mean pause between two steps of a member. */
+/** Mean interval between the operations of a member. */
 const STEP_MS = 100;
-/** Mean time until a member leaves, or dies. */
+/** Mean time until a member leaves or crashes. */
 const LIFE_MS = 5_000;
 const DEATH_CHANCE = 0.6;
-/** The last commit of a member that has died may be on its way for this long. */
+/** Mean delay of the last commit from a member that has exited. */
 const LATE_MS = 300;
-/** A member may hang between what it reads and what it commits: most are replaced meanwhile. */
+/**
+ * Probability that a member hangs between a fetch and its commit. Most hung members are replaced in the meantime.
+ */
 const HANG_CHANCE = 0.05;
 const HANG_MS = 1_500;
-/** Mean pause between two moves of a coordinator. */
+/** Mean interval between coordinator moves. */
 const MOVE_MS = 1_500;
-/** Number of the first member as a client that reads. */
+/** Client number of the first member in the operation history. */
 const FIRST_READER = 500;
-/** Within this time, with no fault any more, every partition has its owner. */
+/** Maximum time for all partitions to be assigned after the faults stop. */
 const SETTLE_MS_MAX = 15_000;
-/** How often a committed offset is asked for in the end, of any broker, before it counts as unreadable: one may stay down. */
+/**
+ * Maximum number of attempts to fetch a committed offset at the end of a run. Each attempt goes to a random broker,
+ * and one broker may be permanently down.
+ */
 const QUESTIONS_MAX = 20;
 
-/** A place in a group that one process after the other takes. */
+/** A position in a consumer group, which successive member processes occupy. */
 interface Place extends MemberContext {
   readonly reader: number;
   readonly newMember: () => GroupMember;
-  /** What the present process has. */
+  /** Assignment of the current member process. */
   share: Share | undefined;
 }
 
-/** Some time in which there are members. */
+/** A period during which members run: the fault phase or the final check. */
 interface Season {
-  /** Members neither die nor hang. */
+  /** Whether member crashes and hangs are disabled. */
   readonly isCalm: boolean;
   isOver: boolean;
 }
 
-/** One process of a member. */
+/** One process of a group member. */
 interface Life {
   readonly place: Place;
   readonly season: Season;
   readonly member: GroupMember;
-  /** Counts the processes of all members. */
+  /** Sequence number of this process among all member processes. */
   readonly number: number;
   readonly endMs: number;
 }
@@ -65,7 +70,7 @@ export type GroupOptions = Omit<MemberContext, 'group' | 'instanceId' | 'checks'
 };
 
 export class GroupLoad {
-  /** Commits that were acknowledged. */
+  /** Number of acknowledged offset commits. */
   commits = 0;
   readonly #options: GroupOptions;
   readonly #places: readonly Place[];
@@ -82,12 +87,12 @@ export class GroupLoad {
     };
     const contexts = Array.from({ length: 2 * MEMBERS_OF_GROUP }, (_, nth) => {
       const isClassic = nth < MEMBERS_OF_GROUP;
-      // The first is a static member.
+      // The first member uses static membership.
       const instanceId = nth === 0 ? 'static' : undefined;
       const group = isClassic ? 'classic' : 'streams';
       return { group, instanceId, port, random, brokers, checks, isClassic };
     });
-    this.#places = contexts.map((context, nth) => ({
+    this.#places = contexts.map((context, nth): Place => ({
       ...context,
       reader: FIRST_READER + nth,
       newMember: () =>
@@ -104,23 +109,26 @@ export class GroupLoad {
     this.#season.isOver = true;
   }
 
-  /** Once the faults have stopped: new members share all partitions out (L3), and nothing that was committed is lost. */
+  /**
+   * Checks, after the faults stop, that new members are assigned all partitions (L3) and that no committed offset
+   * was lost (I26).
+   */
   async settle(run: (ms: number, isDone: () => boolean) => Promise<void>): Promise<void> {
     this.#begin(true);
     await run(SETTLE_MS_MAX, () => this.#unsettled === undefined);
     const group = this.#unsettled;
     const shares = this.#places.map((place) => ({ group: place.group, share: place.share }));
-    holds(group === undefined, 'L3', 'a consumer group shares all partitions out', { group, shares });
+    holds(group === undefined, 'L3', 'a consumer group must assign all partitions', { group, shares });
     this.stop();
     let left = this.#places.length;
     for (const place of this.#places) {
       this.#spawn(this.#checkCommitted(place).then(() => void (left -= 1)));
     }
     await run(SETTLE_MS_MAX, () => left === 0);
-    holds(left === 0, 'L3', 'what a consumer group has committed can be read', { left });
+    holds(left === 0, 'L3', "a consumer group's committed offsets must be readable", { left });
   }
 
-  /** A group some of whose partitions have no owner yet. */
+  /** Name of a consumer group that has not yet assigned all partitions in one generation, if there is one. */
   get #unsettled(): string | undefined {
     const all = Array.from({ length: this.#options.partitions }, (_, partition) => partition);
     for (const { group } of this.#places) {
@@ -160,7 +168,7 @@ export class GroupLoad {
     const member = place.newMember();
     this.#lives += 1;
     const endMs = port.nowMs + random.exponential(LIFE_MS);
-    const life = { place, season, member, number: this.#lives, endMs };
+    const life: Life = { place, season, member, number: this.#lives, endMs };
     while (this.#goesOn(life)) {
       const share = await member.join();
       if (share === undefined) {
@@ -179,7 +187,7 @@ export class GroupLoad {
     return !season.isOver && (season.isCalm || this.#options.port.nowMs < endMs);
   }
 
-  /** Until the member has to join anew. */
+  /** Consumes the assigned partitions until the member has to rejoin or exits. */
   async #work(life: Life, share: Share): Promise<void> {
     const positions = new Map<number, number>();
     while (this.#goesOn(life)) {
@@ -189,7 +197,7 @@ export class GroupLoad {
     }
   }
 
-  /** Reads on in one partition, and commits that. */
+  /** Fetches the next records from one assigned partition and commits the new position. */
   async #handle(life: Life, share: Share, positions: Map<number, number>): Promise<void> {
     const { clients, random } = this.#options;
     const { reader } = life.place;
@@ -205,7 +213,7 @@ export class GroupLoad {
     if (next === from) return;
     if (!life.season.isCalm && random.chance(HANG_CHANCE)) await this.#pause(HANG_MS);
     const commit = (): Promise<void> => this.#commit(life, share, partition, next);
-    // The last one of a process that ends is on its way when another has taken its place.
+    // Delay the last commit of an exiting process, so that it can arrive after the process has been replaced.
     if (this.#goesOn(life)) await commit();
     else this.#spawn(this.#pause(LATE_MS).then(commit));
   }
@@ -226,7 +234,10 @@ export class GroupLoad {
     this.commits += 1;
   }
 
-  /** Where the group goes on; undefined when nobody says it. */
+  /**
+   * Fetches and checks the group's committed offset, which defaults to 0. Resolves with undefined if the request
+   * fails.
+   */
   async #committed(place: Place, partition: number): Promise<number | undefined> {
     const { group, checks, random, brokers } = place;
     const before = checks.offsets.newest(group, partition);
@@ -244,14 +255,16 @@ export class GroupLoad {
       let asked = 1;
       while ((await this.#committed(place, partition)) === undefined) {
         const facts = { group: place.group, partition };
-        holds(asked < QUESTIONS_MAX, 'L3', 'what a consumer group has committed can be read', facts);
+        holds(asked < QUESTIONS_MAX, 'L3', "a consumer group's committed offsets must be readable", facts);
         asked += 1;
         await this.#pause(STEP_MS);
       }
     }
   }
 
-  /** As a rolling restart does, or the balance of leaders. */
+  /**
+   * Repeatedly moves a group's coordinator by leadership transfer, as a rolling restart or leader balancing would.
+   */
   async #moveCoordinators(season: Season): Promise<void> {
     const { random, brokers } = this.#options;
     while (!season.isOver) {

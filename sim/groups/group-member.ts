@@ -1,4 +1,4 @@
-/** What the simulator's members of consumer groups have in common, whichever way they join. */
+/** Types and helpers shared by the simulated group members of both membership protocols. */
 
 import { BellwetherError } from '../../src/errors/bellwether-error.js';
 import type { BrokerId } from '../../src/raft/types.js';
@@ -10,38 +10,38 @@ import type { Random } from '../random.js';
 
 const CALL_TIMEOUT_MS = 1_000;
 
-/** What a member has in one generation. */
+/** A member's partitions in one generation. */
 export interface Share {
   readonly generation: number;
   readonly partitions: readonly number[];
 }
 
-/** `unsure`: it may be stored now, later or never. */
+/** Outcome of an offset commit. An `unsure` commit may be applied at any time or never. */
 export type CommitFate = 'stored' | 'refused' | 'unsure';
 
-/** One life of a member: a process that joins, again and again, until it leaves or dies. */
+/** One member process, which joins and rejoins a consumer group until it leaves or crashes. */
 export interface GroupMember {
-  /** Undefined when that did not succeed; it may be tried again. */
+  /** Joins the group and resolves with the assignment, or with undefined if the join failed and can be retried. */
   join(): Promise<Share | undefined>;
-  /** Says that it is there. False once it has to join anew. */
+  /** Keeps the membership alive. Resolves with false if the member has to rejoin. */
   stay(): Promise<boolean>;
   commit(share: Share, partition: number, offset: number): Promise<CommitFate>;
   leave(): Promise<void>;
-  /** It is gone without a word. */
+  /** Simulates a crash, in which the member sends no leave request. */
   die(): void;
 }
 
-/** What must hold for all groups of a run. */
+/** Checkers shared by all consumer groups in a run. */
 export interface GroupChecks {
   readonly generations: GroupGenerations;
   readonly owners: GroupOwners;
   readonly offsets: GroupOffsets;
 }
 
-/** What a member works with. */
+/** Configuration and dependencies of a member. */
 export interface MemberContext {
   readonly group: string;
-  /** Of a static member. */
+  /** Group instance ID. Set only for a static member. */
   readonly instanceId?: string | undefined;
   readonly port: ClientPort;
   readonly random: Random;
@@ -49,7 +49,7 @@ export interface MemberContext {
   readonly checks: GroupChecks;
 }
 
-/** Asks a broker; undefined when that fails. */
+/** Sends a request to a broker. Resolves with undefined if the request fails. */
 export async function ask<T>({ port }: MemberContext, to: BrokerId, serve: Serve<T>): Promise<T | undefined> {
   try {
     return await port.call(to, CALL_TIMEOUT_MS, serve);
@@ -59,7 +59,7 @@ export async function ask<T>({ port }: MemberContext, to: BrokerId, serve: Serve
   }
 }
 
-/** The broker that coordinates the group, as any broker tells it. */
+/** Looks up the group coordinator through a random broker. */
 export function coordinatorOf(context: MemberContext): Promise<BrokerId | undefined> {
   const { group, random, brokers } = context;
   return ask(context, random.pick(brokers), (service, caller, options) =>
@@ -67,7 +67,7 @@ export function coordinatorOf(context: MemberContext): Promise<BrokerId | undefi
   );
 }
 
-/** What an error says of a commit. */
+/** Returns the commit outcome that an error implies. */
 export function fateOf(error: unknown): CommitFate {
   if (!(error instanceof BellwetherError)) throw error;
   return error.outcome === 'NOT_APPLIED' ? 'refused' : 'unsure';

@@ -1,4 +1,7 @@
-/** A member as the SDK's consumers are: it is there while its stream is, and the broker assigns. */
+/**
+ * A group member that uses the SDK's protocol: membership lasts while a stream is open, and the broker assigns
+ * partitions.
+ */
 
 import type { Share as ToldShare } from '../../src/service/groups/group-stream.js';
 import type { ClientStream } from '../client-stream.js';
@@ -13,7 +16,7 @@ import {
 } from './group-member.js';
 
 const JOIN_MS_MAX = 12_000;
-/** Pause between two looks whether the broker has told the share. */
+/** Interval between checks for an assignment from the coordinator. */
 const LOOK_MS = 20;
 const COMMIT_TIMEOUT_MS = 1_000;
 
@@ -21,9 +24,9 @@ export class StreamMember implements GroupMember {
   readonly #context: MemberContext;
   #memberId = '';
   #stream: ClientStream | undefined;
-  /** What the broker has told of the share. */
+  /** Assignment received from the coordinator. */
   #told: ToldShare | undefined;
-  /** It is to come back for the next share. */
+  /** Whether the coordinator has asked the member to rejoin. */
   #isSentAway = false;
 
   constructor(context: MemberContext) {
@@ -31,7 +34,7 @@ export class StreamMember implements GroupMember {
   }
 
   async join(): Promise<Share | undefined> {
-    // It stays open until the next one is: whoever is away for a moment is there all the same.
+    // Keep the previous stream open until the new one is established, so that the member stays in the group.
     const before = this.#stream;
     const share = await this.#joinAgain(() => before?.close());
     before?.close();
@@ -98,7 +101,7 @@ export class StreamMember implements GroupMember {
     return Promise.resolve(this.#stream?.isUp === true && !this.#isSentAway);
   }
 
-  /** At the leader of the partition, which knows of generations and not of members. */
+  /** Commits through the partition leader, which validates the generation but not the member ID. */
   async commit({ generation }: Share, partition: number, offset: number): Promise<CommitFate> {
     const { group, port, random, brokers } = this.#context;
     const offsets = [{ topic: TOPIC, partition, offset }];

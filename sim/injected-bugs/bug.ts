@@ -1,4 +1,4 @@
-/** What an injected bug is: one defect, put in through a port or as another core, that checkers must find. */
+/** A deliberate bug that the checkers must detect. It is injected through a port or a modified Raft core. */
 
 import type { FileSystem } from '../../src/storage/fs/file-system.js';
 import type { DiskLie } from '../disk.js';
@@ -6,19 +6,19 @@ import type { RaftFactory } from '../../src/broker/base/broker-options.js';
 
 export interface InjectedBug {
   readonly name: string;
-  /** Classes of bugs, B1 to B36 of the research notes, that it stands for. */
+  /** Bug classes or invariants that this bug represents. They are defined in docs/SIMULATOR.md. */
   readonly classes: string;
-  /** What is wrong, in a few words. */
+  /** Short description of the bug. */
   readonly defect: string;
-  /** Invariants whose checkers may find it. */
+  /** Invariants whose checkers are expected to detect the bug. */
   readonly foundBy: readonly string[];
-  /** It shows in consumer groups: the runs that look for the others have none, which is quicker. */
+  /** Whether detection needs the consumer group workloads. Runs for other bugs omit them to save time. */
   readonly inGroups?: true;
-  /** It is found within this many seeds from any start. */
+  /** Maximum number of consecutive seeds needed to detect the bug, from any starting seed. */
   readonly seedsMax: number;
   readonly newRaft?: RaftFactory;
   readonly fileSystem?: (real: FileSystem) => FileSystem;
   readonly diskLie?: DiskLie;
-  /** An emptied disk comes back under its old identity. */
+  /** Whether a wiped disk reuses its previous incarnation. */
   readonly keepsIncarnation?: boolean;
 }

@@ -1,4 +1,4 @@
-/** All injected bugs, each with its class, the checkers that may find it, and its bound. */
+/** Lists the injected bugs, each with its class, the invariants that detect it and its seed limit. */
 import type { Raft } from '../../src/raft/raft.js';
 import type { FileSystem, StorageFile } from '../../src/storage/fs/file-system.js';
 import { newCutsBehindAppends } from './core-that-cuts.js';
@@ -40,7 +40,7 @@ import {
 } from './cores-of-producers.js';
 import type { InjectedBug } from './bug.js';
 
-/** Tries a failed sync again and believes the second answer (fsyncgate, B10). */
+/** Wraps a file system so that it retries a failed fsync and trusts the second result (fsyncgate, B10). */
 function retriesSync(real: FileSystem): FileSystem {
   const retrying = (file: StorageFile): StorageFile => ({
     ...file,
@@ -53,7 +53,7 @@ function retriesSync(real: FileSystem): FileSystem {
   return { ...real, open: async (path, options) => retrying(await real.open(path, options)) };
 }
 
-/** Never makes a name durable. */
+/** Wraps a file system so that it never fsyncs directories. */
 function forgetsDirectories(real: FileSystem): FileSystem {
   return { ...real, syncDirectory: () => Promise.resolve() };
 }
@@ -68,53 +68,53 @@ function core(Core: typeof Raft, row: Row): InjectedBug {
 const OF_DISK = ['I2', 'I5', 'I16', 'I23'];
 
 export const INJECTED_BUGS: readonly InjectedBug[] = [
-  core(ForgetsVotes, { classes: 'B11', defect: 'the vote is not written', foundBy: ['I2'], seedsMax: 5 }),
+  core(ForgetsVotes, { classes: 'B11', defect: 'the vote is not persisted', foundBy: ['I2'], seedsMax: 5 }),
   core(SpeaksBeforePersist, {
     classes: 'B1, B9, B13',
-    defect: 'answers leave before the write',
+    defect: 'messages are sent before the write completes',
     foundBy: ['I2'],
     seedsMax: 5,
   }),
   core(AnswersHeartbeatsEarly, {
     classes: 'B7',
-    defect: 'an empty append is answered unsynced',
+    defect: 'an empty append is acknowledged before the fsync',
     foundBy: ['I2'],
     seedsMax: 10,
   }),
   core(CountsItselfEarly, {
     classes: 'B8',
-    defect: 'the leader counts an unwritten entry',
+    defect: 'the leader counts its own entry before the fsync',
     foundBy: ['I5'],
     seedsMax: 10,
   }),
   core(ConfirmsTooMuch, {
     classes: 'B14',
-    defect: 'one write confirms those behind it, over a change of term too',
+    defect: 'a completed write also confirms later writes, even across terms',
     foundBy: ['I2', 'I5', 'I23'],
     seedsMax: 40,
   }),
   core(CommitsPriorTerms, {
     classes: 'B17',
-    defect: 'earlier terms are committed by counting',
+    defect: 'entries of earlier terms are committed by counting replicas',
     foundBy: ['I6'],
     seedsMax: 80,
   }),
   core(CommitsAlone, {
     classes: 'B15',
-    defect: 'a quorum is not counted',
+    defect: 'the leader commits without a quorum',
     foundBy: ['I5', 'I6'],
     seedsMax: 5,
   }),
   core(AppliesEarly, {
     classes: 'I18',
-    defect: 'entries are applied, and read, uncommitted',
+    defect: 'uncommitted entries are applied and served',
     foundBy: ['I14', 'I18'],
     seedsMax: 5,
   }),
   {
     name: 'cutsBehindAppends',
     classes: 'B18',
-    defect: 'a late append truncates',
+    defect: 'a delayed append truncates the log',
     newRaft: newCutsBehindAppends,
     foundBy: ['I1', 'I5', 'I7', 'I13', 'I14'],
     seedsMax: 200,
@@ -122,69 +122,69 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
   {
     name: 'forgetsOffsets',
     classes: 'B32',
-    defect: 'followers do not keep committed offsets',
+    defect: 'followers do not apply offset commits',
     newRaft: newForgetsOffsets,
     foundBy: ['I17'],
     seedsMax: 5,
   },
   core(VotesForAnyLog, {
     classes: 'Raft 5.4.1',
-    defect: 'votes for shorter logs',
+    defect: 'votes are granted to candidates with outdated logs',
     foundBy: ['I4', 'I7', 'I10'],
     seedsMax: 40,
   }),
   core(VotesTwice, {
     classes: 'B11',
-    defect: 'a second vote in one term',
+    defect: 'a replica votes twice in one term',
     foundBy: ['I2', 'I3', 'I13'],
     seedsMax: 10,
   }),
   core(NeverYields, {
     classes: 'B26',
-    defect: 'a leader without quorum stays',
+    defect: 'a leader without a quorum does not step down',
     foundBy: ['L5'],
     seedsMax: 100,
   }),
   core(LeaksTransfer, {
     classes: 'B22',
-    defect: 'a failed transfer never ends',
+    defect: 'a failed leadership transfer is never aborted',
     foundBy: ['I20', 'L3'],
     seedsMax: 200,
   }),
   core(IgnoresOrders, {
     classes: 'L8',
-    defect: 'an order to campaign is ignored',
+    defect: 'TimeoutNow is ignored',
     foundBy: ['L8', 'L2', 'I20'],
     seedsMax: 10,
   }),
   core(LeadsOnLeaving, {
     classes: 'I20',
-    defect: 'a broker that is told to stop campaigns',
+    defect: 'a broker in controlled shutdown starts elections',
     foundBy: ['I20'],
     seedsMax: 160,
   }),
   core(TrustsBrokenLinks, {
     classes: 'B35',
-    defect: 'what a broken link lost is not sent again',
+    defect: 'appends lost on a broken link are not resent',
     foundBy: ['L1', 'L2', 'L3', 'L5'],
     seedsMax: 20,
   }),
   core(IgnoresHints, {
     classes: 'B20',
-    defect: 'a probe goes back entry by entry',
+    defect: 'the leader backtracks one entry per probe',
     foundBy: ['L4'],
     seedsMax: 150,
   }),
   core(ReadsAlone, {
     classes: 'B28, B29',
-    defect: 'reads without a quorum',
+    defect: 'reads are served without confirming leadership',
     foundBy: ['I18'],
     seedsMax: 100,
   }),
   {
     name: 'retriesSync',
     classes: 'B10',
-    defect: 'a failed fsync is tried again',
+    defect: 'a failed fsync is retried',
     fileSystem: retriesSync,
     foundBy: OF_DISK,
     seedsMax: 40,
@@ -192,7 +192,7 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
   {
     name: 'forgetsDirectories',
     classes: 'B6',
-    defect: 'new names are not synced',
+    defect: 'directories are not fsynced',
     fileSystem: forgetsDirectories,
     foundBy: OF_DISK,
     seedsMax: 5,
@@ -200,7 +200,7 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
   {
     name: 'syncIsEmpty',
     classes: 'B1',
-    defect: 'a sync does nothing',
+    defect: 'fsync does nothing',
     diskLie: 'syncIsInstantAndEmpty',
     foundBy: OF_DISK,
     seedsMax: 3,
@@ -208,7 +208,7 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
   {
     name: 'lastSyncIsLost',
     classes: 'B1, B2',
-    defect: 'a sync is one sync late',
+    defect: 'fsync persists only the data of the previous fsync',
     diskLie: 'lastSyncIsLost',
     foundBy: OF_DISK,
     seedsMax: 3,
@@ -216,7 +216,7 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
   {
     name: 'syncErrorIsSwallowed',
     classes: 'B10',
-    defect: 'the disk hides a failed sync',
+    defect: 'the disk reports a failed fsync as successful',
     diskLie: 'syncErrorIsSwallowed',
     foundBy: OF_DISK,
     seedsMax: 40,
@@ -224,28 +224,28 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
   {
     name: 'wipedDiskVotes',
     classes: 'B12',
-    defect: 'an emptied disk keeps its identity',
+    defect: 'a wiped disk keeps its incarnation',
     keepsIncarnation: true,
-    // L1 when the emptied disk leads in the end, though it must take no part.
+    // L1 fails if the wiped broker, which should be excluded from the cluster, ends up as a leader.
     foundBy: ['I3', 'I10', 'I13', 'I19', 'I21', 'L1'],
     seedsMax: 80,
   },
   core(CountsLearners, {
     classes: 'thesis 4.2.1',
-    defect: 'a learner counts in the quorum',
-    // I14 when a snapshot is due for what its log does not take for committed.
+    defect: 'learners count towards the quorum',
+    // I14 fails if a snapshot is due for entries that the Raft log does not consider committed.
     foundBy: ['I5', 'I14'],
     seedsMax: 40,
   }),
   core(ChangesTooSoon, {
     classes: 'B5',
-    defect: 'a change of members does not wait for the one before',
+    defect: 'a membership change does not wait for the previous one',
     foundBy: ['I11', 'I12'],
     seedsMax: 20,
   }),
   core(InstallsInMemory, {
     classes: 'B1',
-    defect: 'a snapshot is acknowledged unsynced',
+    defect: 'a snapshot is acknowledged before the fsync',
     foundBy: ['I2', 'I16'],
     seedsMax: 20,
   }),
@@ -259,14 +259,14 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
   },
   core(DeletesTooMuch, {
     classes: 'I1',
-    defect: 'more is deleted than a client, or retention, may delete',
+    defect: 'more records are deleted than a request or retention allows',
     foundBy: ['I1'],
     seedsMax: 40,
   }),
   {
     name: 'skipsRestores',
     classes: 'I14',
-    defect: 'a state machine is not told of a snapshot',
+    defect: 'an installed snapshot is not applied to the state machine',
     newRaft: newSkipsRestores,
     foundBy: ['I14', 'I17', 'I23'],
     seedsMax: 20,
@@ -274,7 +274,7 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
   {
     name: 'appendsAgain',
     classes: 'I22',
-    defect: 'a batch that is sent again is appended again',
+    defect: 'a retried batch is appended twice',
     newRaft: newAppendsAgain,
     foundBy: ['I22'],
     seedsMax: 5,
@@ -282,7 +282,7 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
   {
     name: 'acknowledgesEarly',
     classes: 'I22',
-    defect: 'a batch that is sent again is acknowledged uncommitted',
+    defect: 'a retried batch is acknowledged before it is committed',
     newRaft: newAcknowledgesEarly,
     foundBy: ['I1'],
     seedsMax: 40,
@@ -290,7 +290,7 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
   {
     name: 'forgetsProducers',
     classes: 'I22',
-    defect: 'a snapshot has no producers',
+    defect: 'snapshots omit the producer state',
     newRaft: newForgetsProducers,
     foundBy: ['I17', 'I22'],
     seedsMax: 40,
@@ -298,7 +298,7 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
   {
     name: 'keepsCutSequences',
     classes: 'I22',
-    defect: 'producers are not told of a truncation',
+    defect: 'log truncation does not roll back the producer state',
     newRaft: newKeepsCutSequences,
     foundBy: ['I1', 'I17', 'I22'],
     seedsMax: 40,
@@ -307,7 +307,7 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
     name: 'countsInMemory',
     classes: 'I24',
     inGroups: true,
-    defect: 'a coordinator counts generations in its memory',
+    defect: 'the coordinator tracks generations only in memory',
     newRaft: newCountsInMemory,
     foundBy: ['I24'],
     seedsMax: 40,
@@ -316,7 +316,7 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
     name: 'storesNoGeneration',
     classes: 'I25',
     inGroups: true,
-    defect: 'a coordinator does not store the generation',
+    defect: 'the coordinator does not store the generation',
     newRaft: newStoresNoGeneration,
     foundBy: ['I25'],
     seedsMax: 40,
@@ -325,7 +325,7 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
     name: 'takesLateCommits',
     classes: 'I26',
     inGroups: true,
-    defect: 'a member that was replaced commits on',
+    defect: 'commits from a fenced member are accepted',
     newRaft: newTakesLateCommits,
     foundBy: ['I26'],
     seedsMax: 40,
@@ -335,5 +335,7 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
 export function bugNamed(name: string): InjectedBug {
   const bug = INJECTED_BUGS.find((each) => each.name === name);
   if (bug !== undefined) return bug;
-  throw new Error(`no bug is called ${name}; there are ${INJECTED_BUGS.map((each) => each.name).join(', ')}`);
+  throw new Error(
+    `unknown bug ${name}; expected one of ${INJECTED_BUGS.map((each) => each.name).join(', ')}`,
+  );
 }

@@ -1,4 +1,7 @@
-/** A core that cuts its log behind whatever append arrives, a late one too (B18): all behind may be committed. */
+/**
+ * A Raft core that truncates its log after every append, including a delayed one, and so can remove committed
+ * entries (B18).
+ */
 
 import type { Message } from '../../src/raft/messages.js';
 import { Raft } from '../../src/raft/raft.js';
@@ -7,7 +10,10 @@ import { asLogIndex, asTerm, type BrokerId, type HardState, type LogIndex } from
 
 type Parts = ConstructorParameters<typeof Raft>;
 
-/** A cut makes a new core on what is left; to its owner it looks like one. */
+/**
+ * Creates the faulty core. Each truncation builds a new `Raft` from the remaining log, which a proxy hides from the
+ * caller.
+ */
 export function newCutsBehindAppends(...[config, source, recovered, observer]: Parts): Raft {
   let core = new Raft(config, source, recovered, observer);
   const alive = new Set<BrokerId>();
@@ -16,7 +22,7 @@ export function newCutsBehindAppends(...[config, source, recovered, observer]: P
     votedFor: undefined,
     commit: asLogIndex(0),
   };
-  /** Writes that were handed out by the cores before this one. */
+  /** Number of write sequence numbers that previous cores issued. */
   let handedOut = 0;
   let sequence = 0;
 

@@ -1,4 +1,4 @@
-/** Cores that are wrong about what is committed. Each has one defect; production code has none of them. */
+/** Raft cores and state machines with injected bugs in committing and applying entries. */
 
 import { decodeDeleteRecords, encodeDeleteRecords } from '../../src/log/delete-records.js';
 import type { ProposeResult } from '../../src/raft/leader.js';
@@ -11,7 +11,7 @@ import { asOffset } from '../../src/records/offset.js';
 
 const RECORDS_TOO_MANY = 20;
 
-/** A leader that commits what `counted` says, and tells its followers so. */
+/** Base class for a leader that takes its commit index from `counted` and sends that index to its followers. */
 abstract class CountsOtherwise extends Raft {
   #claimed = asLogIndex(0);
 
@@ -33,7 +33,7 @@ abstract class CountsOtherwise extends Raft {
   protected abstract counted(): LogIndex;
 }
 
-/** Commits entries of earlier terms by counting (B17, Raft figure 8). */
+/** Commits entries of earlier terms by counting replicas (B17, figure 8 of the Raft paper). */
 export class CommitsPriorTerms extends CountsOtherwise {
   protected override counted(): LogIndex {
     const voters = [...this.progress].filter(([id]) => this.voters.includes(id));
@@ -41,7 +41,7 @@ export class CommitsPriorTerms extends CountsOtherwise {
   }
 }
 
-/** Counts learners as voters, a leader among them (thesis section 4.2.1). */
+/** Counts learners as voters, including a leader that is itself a learner (Ongaro's thesis, section 4.2.1). */
 export class CountsLearners extends CountsOtherwise {
   protected override counted(): LogIndex {
     const all = [this.durableIndex, ...[...this.progress.values()].map(({ match }) => match)];
@@ -52,14 +52,14 @@ export class CountsLearners extends CountsOtherwise {
   }
 }
 
-/** Commits what its own disk has, whatever the others have (B15). */
+/** Commits entries as soon as they are on the leader's disk, without waiting for a quorum (B15). */
 export class CommitsAlone extends CountsOtherwise {
   protected override counted(): LogIndex {
     return this.durableIndex;
   }
 }
 
-/** Applies entries when they arrive, before they are committed. */
+/** Applies entries on arrival, before they are committed. */
 export class AppliesEarly extends Raft {
   override ready(nowMs: number): Ready {
     return { ...super.ready(nowMs), commitIndex: this.lastIndex };
@@ -68,7 +68,7 @@ export class AppliesEarly extends Raft {
 
 type Parts = ConstructorParameters<typeof Raft>;
 
-/** A state machine that forgets what consumers committed, unless this replica led then (B32). */
+/** Creates a core whose state machine ignores offset commits unless the replica is the leader (B32). */
 export function newForgetsOffsets(...[config, source, recovered, observer]: Parts): Raft {
   const raft: Raft = new Raft(
     config,
@@ -80,7 +80,7 @@ export function newForgetsOffsets(...[config, source, recovered, observer]: Part
   return raft;
 }
 
-/** A state machine that keeps deleted records, unless this replica led when they were deleted. */
+/** Creates a core whose state machine ignores record deletions unless the replica is the leader. */
 export function newKeepsDeleted(...[config, source, recovered, observer]: Parts): Raft {
   const passes = (entry: Entry): boolean =>
     entry.kind !== ENTRY_KIND.DELETE_RECORDS || raft.role === 'leader';
@@ -88,7 +88,7 @@ export function newKeepsDeleted(...[config, source, recovered, observer]: Parts)
   return raft;
 }
 
-/** A leader that deletes more records than it was asked to, or than retention allows. */
+/** Deletes more records than the delete request or the retention limit allows. */
 export class DeletesTooMuch extends Raft {
   override propose(kind: EntryKind, payload: Uint8Array): ProposeResult {
     if (kind !== ENTRY_KIND.DELETE_RECORDS) return super.propose(kind, payload);
@@ -97,7 +97,7 @@ export class DeletesTooMuch extends Raft {
   }
 }
 
-/** A state machine that is not told of a snapshot that took the place of the log (I14). */
+/** Creates a core that does not notify its state machine when a snapshot replaces the log (I14). */
 export function newSkipsRestores(...[config, source, recovered, observer]: Parts): Raft {
   const deaf =
     observer &&
@@ -111,7 +111,7 @@ export function newSkipsRestores(...[config, source, recovered, observer]: Parts
   return new Raft(config, source, recovered, deaf);
 }
 
-/** `observer`, which hears only of those new entries that pass. */
+/** Wraps `observer` so that it receives only the appended entries for which `passes` returns true. */
 function hearing(observer: LogObserver, passes: (entry: Entry) => boolean): LogObserver {
   return new Proxy(observer, {
     get(target, key) {

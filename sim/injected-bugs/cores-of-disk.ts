@@ -1,10 +1,10 @@
-/** Cores that are wrong about what is on disk. Each has one defect; production code has none of them. */
+/** Raft cores with injected durability bugs. */
 
 import type { Message } from '../../src/raft/messages.js';
 import { Raft } from '../../src/raft/raft.js';
 import type { Ready } from '../../src/raft/ready.js';
 
-/** Writes its term, but not whom it voted for (B11). */
+/** Persists the term but not the vote (B11). */
 export class ForgetsVotes extends Raft {
   override ready(nowMs: number): Ready {
     const ready = super.ready(nowMs);
@@ -13,7 +13,7 @@ export class ForgetsVotes extends Raft {
   }
 }
 
-/** Answers, and asks for votes, before the write is done (B1, B9, B13). */
+/** Sends responses and vote requests before the write that they depend on completes (B1, B9, B13). */
 export class SpeaksBeforePersist extends Raft {
   override ready(nowMs: number): Ready {
     const ready = super.ready(nowMs);
@@ -22,7 +22,7 @@ export class SpeaksBeforePersist extends Raft {
   }
 }
 
-/** Answers an append without entries at once, whatever it has on disk (B7). */
+/** Acknowledges an empty append immediately, even if earlier entries are not yet synced (B7). */
 export class AnswersHeartbeatsEarly extends Raft {
   readonly #empty = new Set<number>();
 
@@ -42,7 +42,7 @@ export class AnswersHeartbeatsEarly extends Raft {
   }
 }
 
-/** A leader counts itself when its write begins (B8). */
+/** Counts the leader towards the quorum when its write starts instead of when it completes (B8). */
 export class CountsItselfEarly extends Raft {
   override ready(nowMs: number): Ready {
     const ready = super.ready(nowMs);
@@ -51,7 +51,7 @@ export class CountsItselfEarly extends Raft {
   }
 }
 
-/** A finished write confirms all that were begun since, in whatever term (B14). */
+/** Treats a completed write as confirming all writes started since, even those of a later term (B14). */
 export class ConfirmsTooMuch extends Raft {
   #sequence = 0;
 

@@ -1,4 +1,4 @@
-/** Partitions that are wrong about the generations of consumer groups. Each has one defect; production code has none of them. */
+/** Partitions with injected bugs in the handling of consumer group generations. */
 
 import type { PartitionHost } from '../../src/broker/partition/partition-host.js';
 import type { ConsumerGroupOffset } from '../../src/log/consumer-group-offset.js';
@@ -8,7 +8,10 @@ import { spoiling } from './cores-of-producers.js';
 
 type Commit = Parameters<PartitionHost['commitOffset']>[0];
 
-/** Has the commits that a leader is asked for changed; one that comes to nothing is acknowledged all the same. */
+/**
+ * Creates a factory whose partitions pass each offset commit through `change`. If `change` returns undefined, the
+ * commit is acknowledged without being stored.
+ */
 function committing(change: (commit: Commit, partition: PartitionHost) => Commit | undefined) {
   return spoiling((_, partition) => {
     const commitOffset = partition.commitOffset.bind(partition);
@@ -19,10 +22,10 @@ function committing(change: (commit: Commit, partition: PartitionHost) => Commit
   });
 }
 
-/** A coordinator that does not store the generation which it gives. */
+/** Makes the coordinator issue a generation without storing it. */
 export const newStoresNoGeneration = committing((commit) => (commit.claim ? undefined : commit));
 
-/** Takes the commit of a member that was replaced for one of the member that replaced it. */
+/** Accepts a commit from a fenced member by rewriting it to the current generation. */
 export const newTakesLateCommits = committing((commit, { log }) => {
   if (commit.claim) return commit;
   return { ...commit, generation: log.committedOffset(commit.group)?.generation ?? commit.generation };
@@ -30,7 +33,10 @@ export const newTakesLateCommits = committing((commit, { log }) => {
 
 const GENERATIONS_AT_ONCE = 10;
 
-/** A coordinator that counts generations in its memory, in tens: its successor knows only those in which members have committed. */
+/**
+ * Makes the coordinator track generations only in memory, in steps of ten. The next coordinator knows only the
+ * generations in which members committed offsets.
+ */
 export const newCountsInMemory = spoiling((_, partition) => {
   const memory = new Map<string, ConsumerGroupOffset>();
   const { log } = partition;

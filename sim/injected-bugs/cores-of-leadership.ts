@@ -1,4 +1,4 @@
-/** Cores that are wrong about who leads. Each has one defect; production code has none of them. */
+/** Raft cores with injected bugs in elections and leadership. */
 
 import type { Message, TransferCause } from '../../src/raft/messages.js';
 import type { ProposeResult } from '../../src/raft/leader.js';
@@ -9,7 +9,7 @@ import type { ConfirmedRead, ReadId } from '../../src/raft/state.js';
 import type { TransferResult } from '../../src/raft/transfer.js';
 import { asLogIndex, asTerm, type BrokerId, type EntryKind, TERM_MAX } from '../../src/raft/types.js';
 
-/** Votes for logs that lack entries (Raft 5.4.1). */
+/** Votes for candidates whose logs are not up to date (Raft paper, section 5.4.1). */
 export class VotesForAnyLog extends Raft {
   override step(nowMs: number, message: Message): void {
     const isRequest = message.kind === 'voteRequest';
@@ -17,7 +17,7 @@ export class VotesForAnyLog extends Raft {
   }
 }
 
-/** Votes for everybody who asks in its term. */
+/** Grants its vote to every candidate in the current term. */
 export class VotesTwice extends Raft {
   override ready(nowMs: number): Ready {
     const ready = super.ready(nowMs);
@@ -30,7 +30,7 @@ export class VotesTwice extends Raft {
   }
 }
 
-/** A leader without quorum leads on (B26). */
+/** Remains leader after losing its quorum (B26). */
 export class NeverYields extends Raft {
   override get deadlineMs(): number {
     return this.#hearsTooFew() ? Infinity : super.deadlineMs;
@@ -46,7 +46,7 @@ export class NeverYields extends Raft {
   }
 }
 
-/** Never ends a transfer that came to nothing: it refuses writes for the rest of its term (B22). */
+/** Never aborts a failed leadership transfer, and so rejects writes for the rest of its term (B22). */
 export class LeaksTransfer extends Raft {
   #term = 0;
   #target: BrokerId | undefined;
@@ -76,21 +76,21 @@ export class LeaksTransfer extends Raft {
   }
 }
 
-/** Campaigns, and takes leaderships over, although its broker is about to stop. */
+/** Starts elections and accepts leadership transfers during a controlled shutdown. */
 export class LeadsOnLeaving extends Raft {
   constructor(...[config, ...parts]: ConstructorParameters<typeof Raft>) {
     super({ ...config, mayLead: () => true }, ...parts);
   }
 }
 
-/** Does not campaign when a leader hands over: each planned move is given up, and the leader goes on. */
+/** Ignores TimeoutNow, so every leadership transfer to it times out. */
 export class IgnoresOrders extends Raft {
   override step(nowMs: number, message: Message): void {
     if (message.kind !== 'timeoutNow') super.step(nowMs, message);
   }
 }
 
-/** Takes what was on the way over a broken link for arrived (B35). */
+/** Assumes that appends in flight on a broken link were delivered (B35). */
 export class TrustsBrokenLinks extends Raft {
   override peerDown(nowMs: number, peer: BrokerId): void {
     if (this.role !== 'leader') super.peerDown(nowMs, peer);
@@ -101,7 +101,7 @@ export class TrustsBrokenLinks extends Raft {
   }
 }
 
-/** Goes back by one entry after each refusal (B20). */
+/** Ignores conflict hints and backtracks by one entry after each rejected append (B20). */
 export class IgnoresHints extends Raft {
   override step(nowMs: number, message: Message): void {
     if (message.kind !== 'appendReply' || message.accepted) {
@@ -113,7 +113,7 @@ export class IgnoresHints extends Raft {
   }
 }
 
-/** Answers reads without asking a quorum whether it still leads (B28, B29). */
+/** Serves reads without confirming its leadership with a quorum (B28, B29). */
 export class ReadsAlone extends Raft {
   #asked: ReadId[] = [];
   #last = 0;

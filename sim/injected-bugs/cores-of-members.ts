@@ -1,4 +1,4 @@
-/** Cores that are wrong about members and snapshots. Each has one defect; production code has none of them. */
+/** Raft cores with injected bugs in membership changes and snapshots. */
 
 import type { ChangeResult } from '../../src/raft/changes.js';
 import { encodeMembership, type Membership } from '../../src/raft/membership.js';
@@ -7,7 +7,9 @@ import { Raft } from '../../src/raft/raft.js';
 import type { Ready } from '../../src/raft/ready.js';
 import { ENTRY_KIND } from '../../src/raft/types.js';
 
-/** Changes members while the change before is not committed, and before the term's first entry is (B5). */
+/**
+ * Proposes a membership change without waiting for the previous change or the term's first entry to commit (B5).
+ */
 export class ChangesTooSoon extends Raft {
   override get leadsWithCommit(): boolean {
     return this.role === 'leader';
@@ -18,7 +20,7 @@ export class ChangesTooSoon extends Raft {
   }
 }
 
-/** Answers that a snapshot is installed before it is on disk (B1). */
+/** Acknowledges a snapshot before it is on disk (B1). */
 export class InstallsInMemory extends Raft {
   override ready(nowMs: number): Ready {
     const ready = super.ready(nowMs);

@@ -1,4 +1,4 @@
-/** State machines that are wrong about idempotent producers. Each has one defect; production code has none of them. */
+/** State machines with injected bugs in the handling of idempotent producers. */
 
 import { PartitionHost } from '../../src/broker/partition/partition-host.js';
 import { decodePartitionSnapshot, encodePartitionSnapshot } from '../../src/log/partition-snapshot.js';
@@ -6,7 +6,7 @@ import type { ProducerHeader, ProducerState, SequenceVerdict } from '../../src/l
 import { Raft } from '../../src/raft/raft.js';
 import type { RaftFactory } from '../../src/broker/base/broker-options.js';
 
-/** A core whose partition is spoilt when the group is made. */
+/** Creates a factory that calls `patch` on each partition when its Raft core is created. */
 export function spoiling(spoil: (producers: ProducerState, partition: PartitionHost) => void): RaftFactory {
   return (config, source, recovered, observer) => {
     if (observer instanceof PartitionHost) spoil(observer.log.producers, observer);
@@ -14,7 +14,7 @@ export function spoiling(spoil: (producers: ProducerState, partition: PartitionH
   };
 }
 
-/** Has the verdicts of a leader changed. */
+/** Creates a factory whose leaders pass the result of each sequence number check through `change`. */
 function judging(change: (verdict: SequenceVerdict) => SequenceVerdict): RaftFactory {
   return spoiling((producers) => {
     const check = producers.check.bind(producers);
@@ -22,17 +22,17 @@ function judging(change: (verdict: SequenceVerdict) => SequenceVerdict): RaftFac
   });
 }
 
-/** Appends whatever comes, as often as it comes. */
+/** Appends duplicate batches instead of deduplicating them. */
 export const newAppendsAgain = judging((verdict) =>
   verdict.kind === 'duplicate' ? { kind: 'next' } : verdict,
 );
 
-/** Acknowledges a batch that comes again before the first one is committed. */
+/** Acknowledges a duplicate batch before the original is committed. */
 export const newAcknowledgesEarly = judging((verdict) =>
   verdict.kind === 'duplicate' ? { ...verdict, index: undefined } : verdict,
 );
 
-/** Snapshots that say nothing of producers. */
+/** Omits the producer state from snapshots. */
 export const newForgetsProducers = spoiling((_, partition) => {
   const snapshot = partition.snapshot.bind(partition);
   partition.snapshot = (appliedIndex) => {
@@ -41,7 +41,7 @@ export const newForgetsProducers = spoiling((_, partition) => {
   };
 });
 
-/** Batches that were truncated count as if they were there. */
+/** Keeps the sequence numbers of truncated batches in the producer state. */
 export const newKeepsCutSequences = spoiling((producers) => {
   producers.truncatedFrom = (): void => undefined;
 });

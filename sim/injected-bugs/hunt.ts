@@ -1,20 +1,25 @@
-/** Runs seeds with an injected bug until a checker finds it. */
+/** Runs seeds with an injected bug until a checker detects it. */
 
 import { runSeed } from '../swarm.js';
 import type { InjectedBug } from './bug.js';
 
-/** Shorter than a real run: many short runs differ more than few long ones. */
+/**
+ * Duration of the fault phase. It is shorter than the default, because many short runs cover more configurations
+ * than a few long ones.
+ */
 const FIRE_MS = 8_000;
 
 export interface Found {
-  /** Seeds run, the one that found it included. */
+  /** Number of seeds run, including the one that detected the bug. */
   readonly seeds: number;
-  /** The invariant that was broken. */
+  /** Number of the violated invariant, such as I3. */
   readonly invariant: string;
   readonly message: string;
 }
 
-/** Undefined when `seedsMax` seeds from `from` on do not find it. */
+/**
+ * Runs up to `seedsMax` seeds starting at `from`. Resolves with the first failure, or undefined if all seeds pass.
+ */
 export async function huntFor(bug: InjectedBug, from: number, seedsMax: number): Promise<Found | undefined> {
   for (let seeds = 1; seeds <= seedsMax; seeds++) {
     const { failure } = await runSeed({ seed: from + seeds - 1, bug, fireMs: FIRE_MS });

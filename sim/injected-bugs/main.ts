@@ -1,4 +1,4 @@
-/** Measures how many seeds it takes to find each injected bug, from starts that share no seed. */
+/** Measures how many seeds are needed to detect each injected bug, over several non-overlapping seed ranges. */
 
 import { huntFor, type Found } from './hunt.js';
 import { INJECTED_BUGS, bugNamed } from './bugs.js';
@@ -27,5 +27,6 @@ for (const bug of name === undefined ? INJECTED_BUGS : [bugNamed(name)]) {
   const words = [bug.name, bug.classes, by, seeds[0], median, ordered.at(-1), bug.seedsMax];
   process.stdout.write(`| ${words.map(String).join(' | ')} |\n`);
   const others = found.filter((each) => each !== undefined && !bug.foundBy.includes(each.invariant));
-  for (const other of others) process.stdout.write(`  by another invariant: ${String(other?.message)}\n`);
+  for (const other of others)
+    process.stdout.write(`  detected by an unexpected invariant: ${String(other?.message)}\n`);
 }
