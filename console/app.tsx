@@ -7,19 +7,19 @@ import { GroupPage } from './groups/group-page.js';
 import { GroupsPage } from './groups/groups-page.js';
 import { followCluster, leaveCluster, useLive } from './base/live.js';
 import { LoginPage } from './login-page.js';
-import { Loading, Refusal } from './parts/notices.js';
+import { Loading, ErrorNotice } from './parts/notices.js';
 import { usePolled } from './base/polling.js';
-import { addressOf, type Place, usePlace } from './base/router.js';
+import { urlOf, type Route, useRoute } from './base/router.js';
 import { SessionContext } from './base/session.js';
 import { TopicPage } from './topics/topic-page.js';
 import { TopicsPage } from './topics/topics-page.js';
 import { UsersPage } from './users/users-page.js';
-import { visible } from './base/visible-text.js';
+import { escapeInvisible } from './base/visible-text.js';
 
 /**
  * Interval between session reloads. The user rarely changes, but a restarted broker may run a different version.
  */
-const SESSION_EVERY_MS = 30_000;
+const SESSION_POLL_INTERVAL_MS = 30_000;
 
 const PAGES = {
   '': 'Cluster',
@@ -30,13 +30,18 @@ const PAGES = {
 } as const;
 
 /** Renders the console. `initialSession` is the session, if it was loaded before the first render. */
-export function App({ first }: { readonly first: Session | undefined }) {
-  const { data: session, refresh } = usePolled(loadSession, 'session', SESSION_EVERY_MS, first);
-  const place = usePlace();
-  const [page = ''] = place.path;
+export function App({ initialSession }: { readonly initialSession: Session | undefined }) {
+  const { data: session, refresh } = usePolled(
+    loadSession,
+    'session',
+    SESSION_POLL_INTERVAL_MS,
+    initialSession,
+  );
+  const route = useRoute();
+  const [page = ''] = route.path;
   useEffect(() => {
-    document.title = visible([...place.path.toReversed(), 'Bellwether'].join(' · '));
-  }, [place]);
+    document.title = escapeInvisible([...route.path.toReversed(), 'Bellwether'].join(' · '));
+  }, [route]);
   const needsToken = session?.needsToken === true && session.user === null;
   // Subscribe to cluster events without waiting for the session to load, because most users are authorized.
   useLayoutEffect(needsToken ? leaveCluster : followCluster, [needsToken]);
@@ -47,7 +52,7 @@ export function App({ first }: { readonly first: Session | undefined }) {
         Skip to content
       </a>
       <header class="frame">
-        <a class="brand" href={addressOf([])}>
+        <a class="brand" href={urlOf([])}>
           <Bell />
           Bellwether
         </a>
@@ -55,22 +60,22 @@ export function App({ first }: { readonly first: Session | undefined }) {
           {Object.entries(PAGES).map(([name, title]) => (
             <a
               key={name}
-              href={addressOf(name === '' ? [] : [name])}
+              href={urlOf(name === '' ? [] : [name])}
               aria-current={name === page ? 'page' : undefined}
             >
               {title}
             </a>
           ))}
         </nav>
-        {session && <WhoLooks session={session} onLeft={refresh} />}
+        {session && <SessionInfo session={session} onLoggedOut={refresh} />}
       </header>
-      <Connection broker={session?.broker} />
+      <ConnectionStatus broker={session?.broker} />
       <main id="main" tabIndex={-1}>
         {session === undefined ? (
           <Loading />
         ) : (
           <SessionContext.Provider value={session}>
-            <View place={place} />
+            <View route={route} />
           </SessionContext.Provider>
         )}
       </main>
@@ -78,7 +83,7 @@ export function App({ first }: { readonly first: Session | undefined }) {
   );
 }
 
-function View({ place: { path } }: { readonly place: Place }) {
+function View({ route: { path } }: { readonly route: Route }) {
   const [page = '', name, view] = path;
   if (page === '') return <ClusterPage />;
   if (page === 'topics')
@@ -90,16 +95,16 @@ function View({ place: { path } }: { readonly place: Place }) {
     <>
       <h1>Page not found</h1>
       <p>
-        <a href={addressOf([])}>Go to the cluster overview</a>
+        <a href={urlOf([])}>Go to the cluster overview</a>
       </p>
     </>
   );
 }
 
 /** Shows a warning that the displayed data is stale while the broker that serves the page is unreachable. */
-function Connection({ broker = 'The broker' }: { readonly broker: string | undefined }) {
+function ConnectionStatus({ broker = 'The broker' }: { readonly broker: string | undefined }) {
   const { state, error } = useLive();
-  if (state === 'refused' && error !== undefined) return <Refusal error={error} />;
+  if (state === 'refused' && error !== undefined) return <ErrorNotice error={error} />;
   return (
     <div class="connection" role="status">
       {state === 'lost' && (
@@ -112,7 +117,13 @@ function Connection({ broker = 'The broker' }: { readonly broker: string | undef
   );
 }
 
-function WhoLooks({ session, onLeft }: { readonly session: Session; readonly onLeft: () => void }) {
+function SessionInfo({
+  session,
+  onLoggedOut,
+}: {
+  readonly session: Session;
+  readonly onLoggedOut: () => void;
+}) {
   const { user, mayManage, broker, version } = session;
   return (
     <p class="who soft">
@@ -120,7 +131,7 @@ function WhoLooks({ session, onLeft }: { readonly session: Session; readonly onL
       {!mayManage && <span title="Start the broker with --console manage to enable changes">read-only</span>}
       {user !== null && <bdi>{user}</bdi>}
       {user !== null && (
-        <button type="button" class="plain" onClick={() => void logOut().then(onLeft)}>
+        <button type="button" class="plain" onClick={() => void logOut().then(onLoggedOut)}>
           Log out
         </button>
       )}

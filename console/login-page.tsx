@@ -2,14 +2,14 @@
 import { useState } from 'preact/hooks';
 import { logIn } from './api/call.js';
 import { Command } from './parts/command.js';
-import { Field, into } from './parts/field.js';
-import { Refusal } from './parts/notices.js';
+import { Field, withValue } from './parts/field.js';
+import { ErrorNotice } from './parts/notices.js';
 import { useAction } from './base/polling.js';
 import { commandLine } from './base/shell.js';
 
 export function LoginPage({ onLoggedIn }: { readonly onLoggedIn: () => void }) {
   const [token, setToken] = useState('');
-  const enter = useAction(async () => {
+  const login = useAction(async () => {
     await logIn(token.trim());
     onLoggedIn();
   });
@@ -19,7 +19,7 @@ export function LoginPage({ onLoggedIn }: { readonly onLoggedIn: () => void }) {
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          void enter.run();
+          void login.run();
         }}
       >
         <Field label="Token">
@@ -29,14 +29,14 @@ export function LoginPage({ onLoggedIn }: { readonly onLoggedIn: () => void }) {
             type="password"
             autocomplete="current-password"
             value={token}
-            onInput={into(setToken)}
+            onInput={withValue(setToken)}
           />
         </Field>
-        <button class="main" disabled={enter.busy}>
+        <button class="main" disabled={login.busy}>
           Log in
         </button>
       </form>
-      {enter.error && <Refusal error={enter.error} />}
+      {login.error && <ErrorNotice error={login.error} />}
       <p class="soft">An administrator can create a token with this command:</p>
       <Command line={commandLine('token', 'create', 'USER')} />
     </main>

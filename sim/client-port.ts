@@ -8,22 +8,22 @@ import { BellwetherError } from '../src/errors/bellwether-error.js';
 import type { BrokerId } from '../src/raft/types.js';
 import type { Caller, CallOptions } from '../src/service/call/operation.js';
 import { createService, type Service } from '../src/service/service.js';
-import { holds } from './checkers/violation.js';
+import { assertInvariant } from './checkers/violation.js';
 import { ClientStream } from './client-stream.js';
-import type { SimProcess } from './process.js';
-import type { Random } from './random.js';
-import { OUTSIDE, type Owner, type Scheduler } from './scheduler.js';
+import type { SimProcess } from './runtime/process.js';
+import type { Random } from './runtime/random.js';
+import { OUTSIDE, type Owner, type Scheduler } from './runtime/scheduler.js';
 import { ClientState } from '../src/service/admission/client-state.js';
 
 /** Mean one-way latency between a client and a broker. */
 const DELAY_MS = 0.4;
 /** Extra time that a client waits for a response after the request timeout. */
-const PATIENCE_MS = 500;
+const TIMEOUT_GRACE_MS = 500;
 
 /** Tolerance factor for request timeouts, which allows for a slow broker clock. */
 const CLOCK_SLACK = 1.3;
 /** Maximum time after the request timeout by which a broker must have responded. */
-const ANSWER_MS_MAX = 600;
+const RESPONSE_DELAY_MS_MAX = 600;
 
 const CALLER: Caller = { address: 'simulated' };
 
@@ -31,7 +31,7 @@ const CALLER: Caller = { address: 'simulated' };
 export type Serve<T> = (service: Service, caller: Caller, options: CallOptions) => Promise<T>;
 
 /** A request that a broker has received. */
-interface Served {
+interface InFlightRequest {
   readonly process: SimProcess;
   /** Arrival time, measured in the broker process's running time. */
   readonly sinceMs: number;
@@ -44,7 +44,7 @@ export class ClientPort {
   readonly #processOf: (id: BrokerId) => SimProcess | undefined;
   readonly #services = new WeakMap<Broker, Service>();
   /** Requests that a broker has received but not yet responded to. */
-  readonly #served = new Map<object, Served>();
+  readonly #inFlight = new Map<object, InFlightRequest>();
 
   constructor(scheduler: Scheduler, random: Random, processOf: (id: BrokerId) => SimProcess | undefined) {
     this.#scheduler = scheduler;
@@ -53,23 +53,23 @@ export class ClientPort {
   }
 
   /** Number of requests in flight on live brokers. */
-  get unanswered(): number {
+  get inFlightCount(): number {
     let count = 0;
-    for (const { process } of this.#served.values()) if (process.state !== 'dead') count += 1;
+    for (const { process } of this.#inFlight.values()) if (process.state !== 'dead') count += 1;
     return count;
   }
 
   /** Checks that running brokers respond to every request within its timeout (I19). */
-  checkAnswers(): void {
-    for (const [token, { process, sinceMs, timeoutMs }] of this.#served) {
+  checkTimeouts(): void {
+    for (const [token, { process, sinceMs, timeoutMs }] of this.#inFlight) {
       if (!process.isUp) {
-        this.#served.delete(token);
+        this.#inFlight.delete(token);
         continue;
       }
       const ms = process.activeMs - sinceMs;
       const facts = { broker: process.id, ms, timeoutMs };
-      holds(
-        ms <= timeoutMs * CLOCK_SLACK + ANSWER_MS_MAX,
+      assertInvariant(
+        ms <= timeoutMs * CLOCK_SLACK + RESPONSE_DELAY_MS_MAX,
         'I19',
         'a broker must respond to a request within its timeout',
         facts,
@@ -102,7 +102,7 @@ export class ClientPort {
       this.#scheduler,
       process,
       () => this.#drawDelayMs(),
-      async (serve, tell) => serve(this.#serviceOf(broker), CALLER, tell),
+      async (serve, deliver) => serve(this.#serviceOf(broker), CALLER, deliver),
     );
   }
 
@@ -128,24 +128,25 @@ export class ClientPort {
         return;
       }
       const { broker } = process;
-      const cancel = this.#scheduler.after(timeoutMs + PATIENCE_MS, OUTSIDE, () =>
+      const cancel = this.#scheduler.after(timeoutMs + TIMEOUT_GRACE_MS, OUTSIDE, () =>
         reject(new BellwetherError('REQUEST_TIMEOUT', `request to ${to} timed out`)),
       );
       const token = {};
-      const answer = (settle: () => void): void => {
-        this.#served.delete(token);
+      const respond = (settle: () => void): void => {
+        this.#inFlight.delete(token);
         wire(() => {
           cancel();
           settle();
         });
       };
       wire(() => {
-        this.#served.set(token, { process, timeoutMs, sinceMs: process.activeMs });
+        this.#inFlight.set(token, { process, timeoutMs, sinceMs: process.activeMs });
         new Promise<T>((done) => {
           done(serve(this.#serviceOf(broker), CALLER, { timeoutMs }));
         }).then(
-          (value) => answer(() => resolve(value)),
-          (error: unknown) => answer(() => reject(error instanceof Error ? error : new Error(String(error)))),
+          (value) => respond(() => resolve(value)),
+          (error: unknown) =>
+            respond(() => reject(error instanceof Error ? error : new Error(String(error)))),
         );
       }, process);
     });

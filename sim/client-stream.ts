@@ -2,30 +2,30 @@
 
 import type { Caller } from '../src/service/call/operation.js';
 import type { Service } from '../src/service/service.js';
-import type { SimProcess } from './process.js';
-import { OUTSIDE, type Owner, type Scheduler } from './scheduler.js';
+import type { SimProcess } from './runtime/process.js';
+import { OUTSIDE, type Owner, type Scheduler } from './runtime/scheduler.js';
 
 /** Delivers a message to the client by running `run` after the network delay. */
-export type Tell = (run: () => void) => void;
+export type Deliver = (run: () => void) => void;
 
 /** Broker-side handler for a new stream. Resolves with a callback to invoke when the client disconnects. */
-export type ServeStream = (service: Service, caller: Caller, tell: Tell) => Promise<() => void>;
+export type ServeStream = (service: Service, caller: Caller, deliver: Deliver) => Promise<() => void>;
 
 export class ClientStream {
   readonly #scheduler: Scheduler;
   readonly #process: SimProcess;
   readonly #drawDelayMs: () => number;
-  readonly #serve: (serve: ServeStream, tell: Tell) => Promise<() => void>;
+  readonly #serve: (serve: ServeStream, deliver: Deliver) => Promise<() => void>;
   #lastMs = 0;
   #isClosed = false;
   /** Broker-side callback to invoke when the client disconnects. */
-  #lost: () => void = () => undefined;
+  #onDisconnect: () => void = () => undefined;
 
   constructor(
     scheduler: Scheduler,
     process: SimProcess,
     drawDelayMs: () => number,
-    serve: (serve: ServeStream, tell: Tell) => Promise<() => void>,
+    serve: (serve: ServeStream, deliver: Deliver) => Promise<() => void>,
   ) {
     this.#scheduler = scheduler;
     this.#process = process;
@@ -39,19 +39,19 @@ export class ClientStream {
   }
 
   /** @param onRejected Called with the error if the broker rejects the stream. */
-  open(serve: ServeStream, refused: (error: unknown) => void): void {
-    const tell: Tell = (run) => {
+  open(serve: ServeStream, onRejected: (error: unknown) => void): void {
+    const deliver: Deliver = (run) => {
       this.#send(OUTSIDE, () => {
         if (!this.#isClosed) run();
       });
     };
     this.#send(this.#process, () => {
-      this.#serve(serve, tell).then(
-        (lost) => {
-          this.#lost = lost;
-          if (this.#isClosed) lost();
+      this.#serve(serve, deliver).then(
+        (onDisconnect) => {
+          this.#onDisconnect = onDisconnect;
+          if (this.#isClosed) onDisconnect();
         },
-        (error: unknown) => tell(() => refused(error)),
+        (error: unknown) => deliver(() => onRejected(error)),
       );
     });
   }
@@ -59,7 +59,7 @@ export class ClientStream {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#send(this.#process, () => this.#lost());
+    this.#send(this.#process, () => this.#onDisconnect());
   }
 
   #send(to: Owner, run: () => void): void {

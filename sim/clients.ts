@@ -13,7 +13,7 @@ import { CONSUMER_GROUP, valueOf } from './checkers/log-matching.js';
 import type { ClientPort, Serve } from './client-port.js';
 import type { Operation, ReadRecord } from '../src/history/types.js';
 import { Producers, TOPIC } from './producers.js';
-import type { Random } from './random.js';
+import type { Random } from './runtime/random.js';
 import { Reader } from './reader.js';
 import { TopicChurn } from './topic-churn.js';
 
@@ -23,7 +23,7 @@ const FETCH_WAIT_MS = 200;
 const READERS = 3;
 const READ_PAUSE_MS = 30;
 /** One in this many producers is non-idempotent. */
-const PRODUCERS_TO_PLAIN_ONE = 3;
+const NON_IDEMPOTENT_ONE_IN = 3;
 const POLL_BYTES = 16_384;
 const READ_BYTES = 1_000_000;
 
@@ -55,7 +55,7 @@ export class Clients {
   readonly #reader: Reader;
   readonly #producers: Producers;
   readonly #churn: TopicChurn;
-  readonly #onDefect: (error: unknown) => void;
+  readonly #onInternalError: (error: unknown) => void;
   #stopped = false;
 
   constructor(
@@ -64,7 +64,7 @@ export class Clients {
     random: Random,
     brokers: readonly BrokerId[],
     safety: ClientSafety,
-    onDefect: (error: unknown) => void,
+    onInternalError: (error: unknown) => void,
   ) {
     this.#options = options;
     this.#port = port;
@@ -73,8 +73,15 @@ export class Clients {
     this.#safety = safety;
     this.#reader = new Reader(port, safety, TOPIC);
     this.#churn = new TopicChurn(port, random.fork(), brokers);
-    this.#producers = new Producers(port, random, safety, this.history, options.paddingBytesMax, onDefect);
-    this.#onDefect = onDefect;
+    this.#producers = new Producers(
+      port,
+      random,
+      safety,
+      this.history,
+      options.paddingBytesMax,
+      onInternalError,
+    );
+    this.#onInternalError = onInternalError;
   }
 
   start(): void {
@@ -93,7 +100,7 @@ export class Clients {
   }
 
   #spawn(loop: Promise<void>): void {
-    loop.catch(this.#onDefect);
+    loop.catch(this.#onInternalError);
   }
 
   async #pause(meanMs: number): Promise<void> {
@@ -110,10 +117,10 @@ export class Clients {
   }
 
   async #produceLoop(process: number): Promise<void> {
-    const isIdempotent = process % PRODUCERS_TO_PLAIN_ONE !== 0;
+    const isIdempotent = process % NON_IDEMPOTENT_ONE_IN !== 0;
     while (!this.#stopped) {
       await this.#pause(this.#options.pauseMs);
-      if (isIdempotent && !(await this.#producers.identify(process, this.#brokers))) continue;
+      if (isIdempotent && !(await this.#producers.initProducer(process, this.#brokers))) continue;
       await this.send(process, this.#random.below(this.#options.partitions));
     }
   }
@@ -149,7 +156,7 @@ export class Clients {
       return from + (await this.#fetch(process, this.#random.pick(this.#brokers), request)).length;
     } catch (error) {
       if (!(error instanceof BellwetherError)) throw error;
-      const start = this.startOf(partition, error);
+      const start = this.logStartOffsetOf(partition, error);
       if (start === undefined || start <= from) return from;
       this.assign(process, partition);
       return start;
@@ -164,29 +171,31 @@ export class Clients {
   }
 
   /** Returns the log start offset from an OFFSET_OUT_OF_RANGE error, or undefined for other errors. */
-  startOf(partition: number, error: BellwetherError): number | undefined {
+  logStartOffsetOf(partition: number, error: BellwetherError): number | undefined {
     if (error.reason !== 'OFFSET_OUT_OF_RANGE') return undefined;
     const start = Number(error.metadata['log_start_offset']);
-    this.#safety.beginsAt(partition, start);
+    this.#safety.checkLogStartOffset(partition, start);
     return start;
   }
 
   /**
    * The client history, excluding acknowledged records that may have been deleted before any consumer read them.
    */
-  get livingHistory(): Operation[] {
+  get retainedHistory(): Operation[] {
     const read = new Set<number>();
     for (const operation of this.history) {
       if (operation.kind === 'poll') for (const [, value] of operation.records) read.add(value);
     }
     return this.history.filter((operation) => {
       if (operation.kind !== 'send' || operation.offset === undefined) return true;
-      return operation.offset >= this.#safety.mayBeginAt(Number(operation.key)) || read.has(operation.value);
+      return (
+        operation.offset >= this.#safety.logStartOffsetMax(Number(operation.key)) || read.has(operation.value)
+      );
     });
   }
 
   /** Fetches records from one replica, starting at `from`. Rejects with a `BellwetherError`. */
-  readOn(process: number, partition: number, via: BrokerId, from: number): Promise<ReadRecord[]> {
+  fetchFromReplica(process: number, partition: number, via: BrokerId, from: number): Promise<ReadRecord[]> {
     const request = { topic: TOPIC, partition, offset: from, waitMs: 0, allowFollower: true };
     return this.#fetch(process, via, { ...request, bytesMax: READ_BYTES });
   }
@@ -238,7 +247,7 @@ export class Clients {
       this.#safety.offsetAcknowledged(partition, offset);
     } catch (error) {
       if (!(error instanceof BellwetherError)) throw error;
-      if (error.outcome !== 'NOT_APPLIED') this.#safety.offsetUnsure(partition);
+      if (error.outcome !== 'NOT_APPLIED') this.#safety.offsetOutcomeUnknown(partition);
     }
   }
 

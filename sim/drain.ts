@@ -10,20 +10,20 @@ import { DRAIN_MS_MAX } from '../src/broker/leadership/drain.js';
  *
  * @returns False if the broker is not running or is already shutting down.
  */
-export function drain(world: World, machine: Machine, ended: () => void): boolean {
+export function drain(world: World, machine: Machine, onExit: () => void): boolean {
   const { process, id } = machine;
-  const handOver = process?.broker?.drain;
+  const shutdown = process?.broker?.drain;
   if (process?.state !== 'running' || process.failure !== undefined) return false;
-  if (handOver === undefined || handOver.hasBegun) return false;
+  if (shutdown === undefined || shutdown.hasBegun) return false;
   world.trace.line(() => `FAULT ${id} starts a controlled shutdown`);
-  handOver.run(DRAIN_MS_MAX).then(
-    (kept) => {
+  shutdown.run(DRAIN_MS_MAX).then(
+    (stillLed) => {
       if (machine.process !== process || process.failure !== undefined) return;
       world.trace.line(
-        () => `FAULT ${id} exits; groups still led: ${kept.length === 0 ? 'none' : kept.join()}`,
+        () => `FAULT ${id} exits; groups still led: ${stillLed.length === 0 ? 'none' : stillLed.join()}`,
       );
       world.kill(machine, false);
-      ended();
+      onExit();
     },
     (error: unknown) => world.fail(error),
   );

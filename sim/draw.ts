@@ -5,7 +5,7 @@
 
 import type { ClientOptions } from './clients.js';
 import { FAULTS, type FaultPlan } from './faults.js';
-import type { Random } from './random.js';
+import type { Random } from './runtime/random.js';
 import type { WorldOptions } from './world.js';
 
 const PARTITIONS = 8;
@@ -17,10 +17,10 @@ const PARTITIONS_MANY = 60;
 const PARTITIONS_MOST = 200;
 
 /** Snapshot intervals for the metadata group. Undefined selects the production default. */
-const SPACINGS = [
-  { keptEntries: 2, intervalEntries: 8, intervalBytes: 1_000_000 },
-  { keptEntries: 16, intervalEntries: 64, intervalBytes: 1_000 },
-  { keptEntries: 0, intervalEntries: 1, intervalBytes: 1_000_000 },
+const SNAPSHOT_INTERVALS = [
+  { retainedEntries: 2, intervalEntries: 8, intervalBytes: 1_000_000 },
+  { retainedEntries: 16, intervalEntries: 64, intervalBytes: 1_000 },
+  { retainedEntries: 0, intervalEntries: 1, intervalBytes: 1_000_000 },
   undefined,
 ];
 
@@ -31,13 +31,13 @@ const SPACINGS = [
 const BALANCES = [{ on: true, coolDownMs: 1_000 }, { on: true, coolDownMs: 200 }, undefined];
 
 /** Seeds that enable controlled shutdowns in addition to their other faults: two in seven. */
-const DEPARTURES = { of: 7, remainders: [3, 6] };
+const CONTROLLED_SHUTDOWNS = { of: 7, remainders: [3, 6] };
 
 /**
  * Seeds that enable segment corruption in addition to their other faults. They never mix releases, because the
  * first release cannot serve repair requests.
  */
-const SEGMENT_ROT = { of: 12, remainder: 5 };
+const SEGMENT_CORRUPTION = { of: 12, remainder: 5 };
 
 /** Seeds that run brokers of two releases: one in three. Each restart may change a broker's release. */
 const MIXED_RELEASES = { of: 3, remainder: 1 };
@@ -45,22 +45,22 @@ const MIXED_RELEASES = { of: 3, remainder: 1 };
 /** Seeds that add the consumer group workload: five in eleven. */
 const GROUPS = { of: 11, below: 5 };
 
-export function drawsGroups(seed: number): boolean {
+export function hasGroupWorkload(seed: number): boolean {
   return seed % GROUPS.of < GROUPS.below;
 }
 
 /** Seeds that add a compacted topic: one in four. */
-const KEYED = { of: 4, remainder: 1 };
+const COMPACTED = { of: 4, remainder: 1 };
 
-export function drawsKeyed(seed: number): boolean {
-  return seed % KEYED.of === KEYED.remainder;
+export function hasCompactedTopic(seed: number): boolean {
+  return seed % COMPACTED.of === COMPACTED.remainder;
 }
 
 /** Seeds in which thousands of consumer groups commit offsets for one partition: one in thirteen. */
-const CROWD = { of: 13, remainder: 6 };
+const MANY_GROUPS = { of: 13, remainder: 6 };
 
-export function drawsCrowd(seed: number): boolean {
-  return seed % CROWD.of === CROWD.remainder;
+export function hasManyGroups(seed: number): boolean {
+  return seed % MANY_GROUPS.of === MANY_GROUPS.remainder;
 }
 
 /** @param calm Whether to use the default leader balancing cool-down, so that no leader moves during the run. */
@@ -68,7 +68,7 @@ export function drawSettings(seed: number, calm: boolean): Omit<WorldOptions, 's
   return {
     brokers: seed % 5 === 4 ? 5 : 3,
     partitions: drawPartitions(seed),
-    snapshotSpacing: SPACINGS[seed % SPACINGS.length],
+    snapshotSpacing: SNAPSHOT_INTERVALS[seed % SNAPSHOT_INTERVALS.length],
     mixesReleases: seed % MIXED_RELEASES.of === MIXED_RELEASES.remainder,
     leaderBalance: calm ? undefined : BALANCES[seed % BALANCES.length],
   };
@@ -97,15 +97,15 @@ export function drawLoad(random: Random, partitions: number, calm: boolean): Cli
  * average, each fault is enabled in about a quarter of the runs.
  */
 export function drawPlan(random: Random, seed: number): FaultPlan {
-  const share = random.pick([0, 0.15, 0.3, 0.6]);
-  const departs = DEPARTURES.remainders.includes(seed % DEPARTURES.of);
+  const probability = random.pick([0, 0.15, 0.3, 0.6]);
+  const hasShutdowns = CONTROLLED_SHUTDOWNS.remainders.includes(seed % CONTROLLED_SHUTDOWNS.of);
   return {
     on: FAULTS.filter((fault) => {
-      if (fault === 'drain') return departs;
-      if (fault === 'segmentRot') return seed % SEGMENT_ROT.of === SEGMENT_ROT.remainder;
-      return random.chance(share);
+      if (fault === 'drain') return hasShutdowns;
+      if (fault === 'segmentRot') return seed % SEGMENT_CORRUPTION.of === SEGMENT_CORRUPTION.remainder;
+      return random.chance(probability);
     }),
     pauseMs: random.pick([150, 500, 1_500]),
-    lastsMs: random.pick([50, 300, 1_200, 3_000]),
+    durationMs: random.pick([50, 300, 1_200, 3_000]),
   };
 }

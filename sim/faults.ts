@@ -1,11 +1,11 @@
 /** The fault injector. Starts faults at random times, ends them after a random duration and counts them. */
 
 import type { BrokerId } from '../src/raft/types.js';
-import { damage, damageSegment } from './damage.js';
+import { corruptDisk, corruptSegment } from './corruption.js';
 import { drain } from './drain.js';
-import { CHORES, Operator } from './operator.js';
-import type { Random } from './random.js';
-import { OUTSIDE } from './scheduler.js';
+import { ADMIN_OPERATIONS, Operator } from './operator.js';
+import type { Random } from './runtime/random.js';
+import { OUTSIDE } from './runtime/scheduler.js';
 import type { Machine } from './machine.js';
 import type { World } from './world.js';
 
@@ -34,7 +34,7 @@ export const FAULTS = [
   'fullDisk',
   'clockDrift',
   'briefPause',
-  ...CHORES,
+  ...ADMIN_OPERATIONS,
 ] as const;
 
 /**
@@ -56,7 +56,7 @@ export interface FaultPlan {
   /** Mean interval between faults. */
   readonly pauseMs: number;
   /** Mean duration of a fault. */
-  readonly lastsMs: number;
+  readonly durationMs: number;
 }
 
 export class Faults {
@@ -65,7 +65,7 @@ export class Faults {
   readonly #plan: FaultPlan;
   readonly #random: Random;
   readonly operator: Operator;
-  #rotten: Machine | undefined;
+  #corruptedMachine: Machine | undefined;
   #stopped = false;
 
   constructor(world: World, plan: FaultPlan) {
@@ -112,11 +112,11 @@ export class Faults {
     });
   }
 
-  #lasting(end: () => void): void {
-    this.#later(this.#random.exponential(this.#plan.lastsMs), end);
+  #afterFaultDuration(end: () => void): void {
+    this.#later(this.#random.exponential(this.#plan.durationMs), end);
   }
 
-  #note(text: string): void {
+  #trace(text: string): void {
     this.#world.trace.line(() => `FAULT ${text}`);
   }
 
@@ -131,7 +131,7 @@ export class Faults {
       case 'crashAll':
         return this.#world.machines.map((machine) => this.#kill(machine, true)).some(Boolean);
       case 'pause':
-        return this.#pause(this.#random.exponential(this.#plan.lastsMs));
+        return this.#pause(this.#random.exponential(this.#plan.durationMs));
       case 'briefPause':
         return this.#pause(this.#random.between(0, BRIEF_MS_MAX));
       case 'clockJump':
@@ -141,9 +141,9 @@ export class Faults {
       case 'wipe':
         return this.#wipe();
       case 'rot':
-        return this.#rot();
+        return this.#corruptDisk();
       case 'segmentRot':
-        return this.#rotSegment();
+        return this.#corruptSegment();
       case 'reassign':
       case 'cancelReassign':
       case 'deleteRecords':
@@ -157,16 +157,16 @@ export class Faults {
       case 'syncError':
       case 'writeError':
       case 'fullDisk':
-        return this.#spoilDisk(fault);
+        return this.#injectDiskFault(fault);
       default:
-        return this.#spoilNetwork(fault);
+        return this.#injectNetworkFault(fault);
     }
   }
 
-  #kill(machine: Machine, machineToo: boolean): boolean {
+  #kill(machine: Machine, crashesMachine: boolean): boolean {
     if (machine.process === undefined) return false;
-    this.#world.kill(machine, machineToo);
-    this.#lasting(() => this.#reboot(machine));
+    this.#world.kill(machine, crashesMachine);
+    this.#afterFaultDuration(() => this.#reboot(machine));
     return true;
   }
 
@@ -177,7 +177,7 @@ export class Faults {
   #drain(machine: Machine): boolean {
     return drain(this.#world, machine, () => {
       if (this.#stopped) this.#reboot(machine);
-      else this.#lasting(() => this.#reboot(machine));
+      else this.#afterFaultDuration(() => this.#reboot(machine));
     });
   }
 
@@ -185,9 +185,9 @@ export class Faults {
    * Restarts a broker that is down or has failed. A broker that failed because its disk was lost is not restarted.
    */
   #reboot(machine: Machine): void {
-    const { process, lost, gone, joining } = machine;
+    const { process, lost, removed, joining } = machine;
     // The operator performs the first start of a machine that it added.
-    if (gone || (joining && machine.lives === 0)) return;
+    if (removed || (joining && machine.bootCount === 0)) return;
     if (process !== undefined) {
       if (process.failure === undefined || lost !== undefined) return;
       this.#world.kill(machine, this.#random.chance(0.5));
@@ -198,10 +198,10 @@ export class Faults {
   #pause(ms: number): boolean {
     const { process, id } = this.#random.pick(this.#world.machines);
     if (process?.state !== 'running') return false;
-    this.#note(`${id} is paused`);
+    this.#trace(`${id} is paused`);
     process.pause();
     this.#later(ms, () => {
-      this.#note(`${id} is resumed`);
+      this.#trace(`${id} is resumed`);
       this.#world.resume(process);
     });
     return true;
@@ -216,19 +216,19 @@ export class Faults {
     if (!this.#world.canLoseDisk(machine)) return false;
     this.#world.kill(machine, true);
     this.#world.wipe(machine);
-    this.#lasting(() => this.#reboot(machine));
+    this.#afterFaultDuration(() => this.#reboot(machine));
     return true;
   }
 
   /** Crashes a machine and corrupts its disk. If the corruption cannot be repaired, the disk counts as lost. */
-  #rot(): boolean {
+  #corruptDisk(): boolean {
     const machine = this.#random.pick(this.#world.machines);
     if (!this.#world.canLoseDisk(machine)) return false;
     this.#world.kill(machine, true);
-    const done = damage(machine.disk, this.#random);
-    this.#note(`corruption on ${machine.id}: ${done?.what ?? 'none'}`);
-    if (done?.isFatal === true) this.#world.damaged(machine);
-    this.#lasting(() => this.#reboot(machine));
+    const done = corruptDisk(machine.disk, this.#random);
+    this.#trace(`corruption on ${machine.id}: ${done?.what ?? 'none'}`);
+    if (done?.isFatal === true) this.#world.markCorrupt(machine);
+    this.#afterFaultDuration(() => this.#reboot(machine));
     return done !== undefined;
   }
 
@@ -236,20 +236,20 @@ export class Faults {
    * Corrupts a segment. A run always corrupts the same machine, so that other replicas can supply the data for
    * repair.
    */
-  #rotSegment(): boolean {
-    this.#rotten ??= this.#random.pick(this.#world.machines);
-    const machine = this.#rotten;
-    if (machine.gone || !this.#world.canLoseDisk(machine)) return false;
+  #corruptSegment(): boolean {
+    this.#corruptedMachine ??= this.#random.pick(this.#world.machines);
+    const machine = this.#corruptedMachine;
+    if (machine.removed || !this.#world.canLoseDisk(machine)) return false;
     this.#world.kill(machine, true);
-    const what = damageSegment(machine.disk, this.#random);
-    this.#note(`corruption on ${machine.id}: ${what ?? 'none'}`);
-    this.#lasting(() => this.#reboot(machine));
+    const what = corruptSegment(machine.disk, this.#random);
+    this.#trace(`corruption on ${machine.id}: ${what ?? 'none'}`);
+    this.#afterFaultDuration(() => this.#reboot(machine));
     return what !== undefined;
   }
 
   #jumpClock(): boolean {
     const { process } = this.#random.pick(this.#world.machines);
-    this.#note('clock jump');
+    this.#trace('clock jump');
     if (process === undefined) return true;
     process.jumpClock(this.#random.exponential(2_000), this.#random.between(-1e6, 1e6));
     this.#world.safety.clockIsAhead(process.wallAheadMs);
@@ -260,83 +260,83 @@ export class Faults {
     const { process, id } = this.#random.pick(this.#world.machines);
     if (process === undefined) return false;
     const rate = this.#random.pick([0.8, 0.95, 1.05, 1.25]);
-    this.#note(`clock rate of ${id} set to ${String(rate)}`);
+    this.#trace(`clock rate of ${id} set to ${String(rate)}`);
     process.drift(rate);
-    this.#lasting(() => process.drift(1));
+    this.#afterFaultDuration(() => process.drift(1));
     return true;
   }
 
-  #spoilDisk(fault: 'slowDisk' | 'stalledDisk' | 'syncError' | 'writeError' | 'fullDisk'): boolean {
+  #injectDiskFault(fault: 'slowDisk' | 'stalledDisk' | 'syncError' | 'writeError' | 'fullDisk'): boolean {
     const machine = this.#random.pick(this.#world.machines);
-    const { manners } = machine.disk;
-    this.#note(`${fault} on ${machine.id}`);
+    const { behavior } = machine.disk;
+    this.#trace(`${fault} on ${machine.id}`);
     if (fault === 'slowDisk') {
-      manners.syncMs = this.#random.pick([5, 20, 80]);
-      this.#lasting(() => {
-        manners.syncMs = 0.5;
+      behavior.syncMs = this.#random.pick([5, 20, 80]);
+      this.#afterFaultDuration(() => {
+        behavior.syncMs = 0.5;
       });
       return true;
     }
     if (fault === 'stalledDisk') {
-      manners.stalledUntilMs = this.#world.scheduler.nowMs + this.#random.exponential(this.#plan.lastsMs);
+      behavior.stalledUntilMs = this.#world.scheduler.nowMs + this.#random.exponential(this.#plan.durationMs);
       return true;
     }
     machine.mayFail = true;
-    if (fault === 'fullDisk') manners.fullUntilMs = Infinity;
-    else if (fault === 'syncError') manners.failSync = 'EIO';
-    else manners.failWrite = this.#random.pick(['EIO', 'ENOSPC']);
-    this.#lasting(() => {
-      manners.failSync = undefined;
-      manners.failWrite = undefined;
-      manners.fullUntilMs = 0;
+    if (fault === 'fullDisk') behavior.fullUntilMs = Infinity;
+    else if (fault === 'syncError') behavior.failSync = 'EIO';
+    else behavior.failWrite = this.#random.pick(['EIO', 'ENOSPC']);
+    this.#afterFaultDuration(() => {
+      behavior.failSync = undefined;
+      behavior.failWrite = undefined;
+      behavior.fullUntilMs = 0;
       if (machine.process?.failure !== undefined) this.#reboot(machine);
     });
     return true;
   }
 
-  #spoilNetwork(
+  #injectNetworkFault(
     fault: 'reset' | 'refusal' | 'stuckLink' | 'slowLink' | 'partition' | 'oneWayCut' | 'bridge',
   ): boolean {
     const { network, ids, scheduler } = this.#world;
     const from = this.#random.pick(ids);
     const to = this.#random.pick(ids.filter((id) => id !== from));
-    this.#note(`${fault} ${from} ${to}`);
-    const mends: (() => void)[] = [];
+    this.#trace(`${fault} ${from} ${to}`);
+    const restores: (() => void)[] = [];
     switch (fault) {
       case 'reset':
         network.reset(from, to);
         return true;
       case 'stuckLink':
-        network.stick(from, to, scheduler.nowMs + this.#random.exponential(this.#plan.lastsMs));
+        network.stall(from, to, scheduler.nowMs + this.#random.exponential(this.#plan.durationMs));
         return true;
       case 'refusal':
-        mends.push(network.refuse(from, to));
+        restores.push(network.refuse(from, to));
         network.reset(from, to);
         break;
       case 'slowLink':
-        mends.push(network.slow(from, to, this.#random.pick([10, 50, 200])));
+        restores.push(network.slow(from, to, this.#random.pick([10, 50, 200])));
         break;
       case 'oneWayCut':
-        mends.push(network.cut(from, to));
+        restores.push(network.cut(from, to));
         break;
       case 'partition':
-        for (const other of ids) if (other !== from) mends.push(...this.#cutBoth(from, other));
+        for (const other of ids) if (other !== from) restores.push(...this.#cutBoth(from, other));
         break;
       case 'bridge':
         // Disconnect only this pair. Both brokers can still reach all the others.
-        mends.push(...this.#cutBoth(from, to));
+        restores.push(...this.#cutBoth(from, to));
         break;
     }
-    this.#mendOneByOne(mends);
+    this.#restoreLinks(restores);
     return true;
   }
 
   /** Restores each link after its own random delay, so that links recover in any order. */
-  #mendOneByOne(mends: readonly (() => void)[]): void {
-    for (const mend of mends) {
-      this.#lasting(() => {
-        this.#note('a link is restored');
-        mend();
+  #restoreLinks(restores: readonly (() => void)[]): void {
+    for (const restore of restores) {
+      this.#afterFaultDuration(() => {
+        this.#trace('a link is restored');
+        restore();
       });
     }
   }

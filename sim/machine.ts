@@ -3,15 +3,15 @@
 import type { ClusterState } from '../src/cluster/cluster-state.js';
 import { isSettled } from '../src/cluster/desired.js';
 import { FEATURE_LEVEL_FIRST } from '../src/base/feature-level.js';
-import { asGroupId, type BrokerId } from '../src/raft/types.js';
-import type { SimDisk } from './disk.js';
-import type { SimProcess } from './process.js';
+import { asRaftGroupId, type BrokerId } from '../src/raft/types.js';
+import type { SimDisk } from './runtime/disk.js';
+import type { SimProcess } from './runtime/process.js';
 
 export interface Machine {
   readonly id: BrokerId;
   disk: SimDisk;
   process: SimProcess | undefined;
-  lives: number;
+  bootCount: number;
   /**
    * Lowest feature level that the next process must support. It increases after a release is rejected as too old.
    */
@@ -28,7 +28,7 @@ export interface Machine {
   joining: boolean;
   replacing: boolean;
   leaving: boolean;
-  gone: boolean;
+  removed: boolean;
 }
 
 export function newMachine(id: BrokerId, disk: SimDisk, clockAheadMs: number, joins: boolean): Machine {
@@ -36,7 +36,7 @@ export function newMachine(id: BrokerId, disk: SimDisk, clockAheadMs: number, jo
     id,
     disk,
     process: undefined,
-    lives: 0,
+    bootCount: 0,
     featureLevelMin: FEATURE_LEVEL_FIRST,
     clockAheadMs,
     mayFail: false,
@@ -46,7 +46,7 @@ export function newMachine(id: BrokerId, disk: SimDisk, clockAheadMs: number, jo
     joining: joins,
     replacing: false,
     leaving: false,
-    gone: false,
+    removed: false,
   };
 }
 
@@ -56,9 +56,9 @@ export function newMachine(id: BrokerId, disk: SimDisk, clockAheadMs: number, jo
  * because a topic created while only two brokers were active has only two replicas.
  */
 export function canLoseDisk(machine: Machine, machines: readonly Machine[], state: ClusterState): boolean {
-  if (machine.gone || machine.joining || machine.leaving) return false;
-  if (machines.some(({ lost, gone }) => lost !== undefined && !gone)) return false;
-  const groups = [asGroupId(0), ...state.byGroup.keys()];
+  if (machine.removed || machine.joining || machine.leaving) return false;
+  if (machines.some(({ lost, removed }) => lost !== undefined && !removed)) return false;
+  const groups = [asRaftGroupId(0), ...state.byGroup.keys()];
   if (!groups.every((group) => isSettled(state, group))) return false;
   const voters = [
     state.clusterMembership,

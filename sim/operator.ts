@@ -9,13 +9,13 @@ import { BellwetherError } from '../src/errors/bellwether-error.js';
 import type { BrokerId } from '../src/raft/types.js';
 import type { Serve } from './client-port.js';
 import { TOPIC } from './producers.js';
-import type { Random } from './random.js';
-import { alterRetention } from './retention-chore.js';
+import type { Random } from './runtime/random.js';
+import { alterRetention } from './alter-retention.js';
 import type { Machine } from './machine.js';
 import type { World } from './world.js';
 
 /** Administrative operations that a run can enable. */
-export const CHORES = [
+export const ADMIN_OPERATIONS = [
   'reassign',
   'cancelReassign',
   'deleteRecords',
@@ -25,7 +25,7 @@ export const CHORES = [
   'removeBroker',
 ] as const;
 
-export type Chore = (typeof CHORES)[number];
+export type AdminOperation = (typeof ADMIN_OPERATIONS)[number];
 
 /** Maximum number of brokers, including those being added. It is below the cluster limit in cluster-brokers.ts. */
 const BROKERS_MAX = 6;
@@ -54,8 +54,8 @@ export class Operator {
   }
 
   /** Starts an operation. Returns false if the operation does not apply in the current state. */
-  begin(chore: Chore): boolean {
-    switch (chore) {
+  begin(operation: AdminOperation): boolean {
+    switch (operation) {
       case 'reassign':
         return this.#reassign();
       case 'cancelReassign':
@@ -63,7 +63,7 @@ export class Operator {
       case 'deleteRecords':
         return this.#delete();
       case 'alterRetention':
-        this.#note('alter retention');
+        this.#trace('alter retention');
         this.#background(alterRetention(this.#world, this.#random));
         return true;
       case 'addBroker':
@@ -85,9 +85,9 @@ export class Operator {
       replicas.push(this.#random.pick(brokers.filter((id) => !replicas.includes(id))));
     }
     const partition = this.#random.below(this.#world.options.partitions);
-    this.#note(`reassign partition ${String(partition)} to ${replicas.join()}`);
+    this.#trace(`reassign partition ${String(partition)} to ${replicas.join()}`);
     this.#background(
-      this.#ask((service, caller, options) =>
+      this.#tryCall((service, caller, options) =>
         service.reassignPartition(caller, { topic: TOPIC, partition, replicas }, options),
       ),
     );
@@ -98,9 +98,9 @@ export class Operator {
     const moving = [...this.#state().byGroup.values()].filter(({ target }) => target !== undefined);
     if (moving.length === 0) return false;
     const { topic, partition } = this.#random.pick(moving);
-    this.#note(`cancel the reassignment of ${topic}/${String(partition)}`);
+    this.#trace(`cancel the reassignment of ${topic}/${String(partition)}`);
     this.#background(
-      this.#ask((service, caller, options) =>
+      this.#tryCall((service, caller, options) =>
         service.cancelReassignment(caller, { topic, partition }, options),
       ),
     );
@@ -110,7 +110,7 @@ export class Operator {
   #delete(): boolean {
     const partition = this.#random.below(this.#world.options.partitions);
     const before = this.#random.below(this.#world.safety.knownEnd(partition).end + 1);
-    this.#note(`delete records of partition ${String(partition)} below offset ${String(before)}`);
+    this.#trace(`delete records of partition ${String(partition)} below offset ${String(before)}`);
     this.#background(this.#deleteBelow(partition, before));
     return true;
   }
@@ -136,19 +136,19 @@ export class Operator {
   #add(): boolean {
     if (this.#world.ids.length >= BROKERS_MAX) return false;
     const machine = this.#world.addMachine();
-    this.#note(`add broker ${machine.id}`);
+    this.#trace(`add broker ${machine.id}`);
     if (this.#random.chance(0.3)) this.#world.boot(machine);
-    this.#chore(this.#admit(machine));
+    this.#trackBrokerChange(this.#admit(machine));
     return true;
   }
 
   async #admit(machine: Machine): Promise<void> {
     const { id } = machine;
     for (;;) {
-      const refusal = await this.#ask((service, caller, options) =>
+      const errorReason = await this.#tryCall((service, caller, options) =>
         service.addBroker(caller, { broker: id, peerAddress: `${id}:2` }, options),
       );
-      if (refusal === undefined || refusal === 'BROKER_ALREADY_EXISTS') break;
+      if (errorReason === undefined || errorReason === 'BROKER_ALREADY_EXISTS') break;
       await this.#pause();
     }
     await this.#joined(machine);
@@ -177,32 +177,32 @@ export class Operator {
     const few = members.length <= Math.max(3, this.#replicasMin);
     if (few || this.#world.machines.some(({ leaving }) => leaving)) return false;
     const machine = this.#random.pick(members);
-    this.#note(`remove broker ${machine.id}`);
+    this.#trace(`remove broker ${machine.id}`);
     machine.leaving = true;
-    this.#chore(this.#letGo(machine));
+    this.#trackBrokerChange(this.#decommission(machine));
     return true;
   }
 
-  async #letGo(machine: Machine): Promise<void> {
+  async #decommission(machine: Machine): Promise<void> {
     const { id } = machine;
-    let mayYetBeDone = false;
+    let isOutcomeUnknown = false;
     while (this.#registration(id) !== undefined) {
       const others = this.#world.ids.filter((other) => other !== id);
-      const refusal = await this.#ask(
+      const errorReason = await this.#tryCall(
         (service, caller, options) => service.removeBroker(caller, { broker: id }, options),
         others,
       );
-      if (refusal === 'BROKER_CHANGE_REFUSED') {
+      if (errorReason === 'BROKER_CHANGE_REFUSED') {
         // The rejection may be based on stale metadata, and an earlier request may already have started the
         // removal.
         const status = this.#registration(id)?.status;
         if (status !== undefined && status !== 'REMOVING') {
-          if (mayYetBeDone) this.#background(this.#retireOnceGone(machine));
+          if (isOutcomeUnknown) this.#background(this.#retireOnceGone(machine));
           else machine.leaving = false;
           return;
         }
-        await this.#makeRoom(id);
-      } else if (refusal !== undefined) mayYetBeDone = true;
+        await this.#shrinkAssignments(id);
+      } else if (errorReason !== undefined) isOutcomeUnknown = true;
       await this.#pause();
     }
     this.#world.retire(machine, this.#random.chance(0.5));
@@ -221,12 +221,12 @@ export class Operator {
    * Unblocks a broker's removal by dropping it from the replica assignments that include it. A partition keeps at
    * least `#replicasMin` replicas, because with two replicas the next disk loss would break its quorum.
    */
-  async #makeRoom(id: BrokerId): Promise<void> {
+  async #shrinkAssignments(id: BrokerId): Promise<void> {
     for (const { topic, partition, target, replicas } of this.#state().byGroup.values()) {
       const rest = (target ?? replicas).filter((each) => each !== id);
       if (rest.length === (target ?? replicas).length || rest.length < this.#replicasMin) continue;
       const move = { topic, partition, replicas: rest };
-      await this.#ask((service, caller, options) => service.reassignPartition(caller, move, options));
+      await this.#tryCall((service, caller, options) => service.reassignPartition(caller, move, options));
     }
   }
 
@@ -239,28 +239,28 @@ export class Operator {
     const machine = lost ?? this.#random.pick(this.#world.machines);
     if (machine.replacing || machine.leaving || machine.joining) return false;
     if (lost === undefined && !this.#world.canLoseDisk(machine)) return false;
-    this.#note(`replace broker ${machine.id}`);
+    this.#trace(`replace broker ${machine.id}`);
     this.#world.kill(machine, true);
     this.#world.wipe(machine);
     machine.replacing = true;
     machine.joins = true;
-    this.#chore(this.#renew(machine));
+    this.#trackBrokerChange(this.#completeReplacement(machine));
     return true;
   }
 
-  async #renew(machine: Machine): Promise<void> {
+  async #completeReplacement(machine: Machine): Promise<void> {
     const { id } = machine;
     const lost = this.#registration(id)?.incarnation;
     for (;;) {
       const others = this.#world.ids.filter((other) => other !== id);
-      const refusal = await this.#ask(
+      const errorReason = await this.#tryCall(
         (service, caller, options) => service.replaceBroker(caller, { broker: id }, options),
         others,
       );
       // An earlier request may have succeeded without a response. Retries are then rejected, so also check the
       // metadata.
       const known = this.#registration(id);
-      if (refusal === undefined || known?.status !== 'ACTIVE' || known.incarnation !== lost) break;
+      if (errorReason === undefined || known?.status !== 'ACTIVE' || known.incarnation !== lost) break;
       await this.#pause();
     }
     // Sometimes start the broker too early, so that the cluster rejects it.
@@ -274,9 +274,9 @@ export class Operator {
   #members(): Machine[] {
     const state = this.#state();
     return this.#world.machines.filter(
-      ({ id, lost, leaving, gone, joining, replacing }) =>
+      ({ id, lost, leaving, removed, joining, replacing }) =>
         lost === undefined &&
-        ![leaving, gone, joining, replacing].includes(true) &&
+        ![leaving, removed, joining, replacing].includes(true) &&
         state.brokers.get(id)?.status === 'ACTIVE',
     );
   }
@@ -291,14 +291,17 @@ export class Operator {
   }
 
   /** Sends a request to a random broker. Resolves with the error reason, or with undefined on success. */
-  async #ask(act: Serve<void>, brokers: readonly BrokerId[] = this.#world.ids): Promise<string | undefined> {
+  async #tryCall(
+    act: Serve<void>,
+    brokers: readonly BrokerId[] = this.#world.ids,
+  ): Promise<string | undefined> {
     try {
       await this.#world.port.call(this.#random.pick(brokers), TIMEOUT_MS, act);
       return undefined;
     } catch (error) {
       if (!(error instanceof BellwetherError)) throw error;
       const { reason, message } = error;
-      this.#note(`request failed: ${reason} ${message}`);
+      this.#trace(`request failed: ${reason} ${message}`);
       return reason;
     }
   }
@@ -307,7 +310,7 @@ export class Operator {
     return this.#world.port.sleep(PAUSE_MS);
   }
 
-  #chore(work: Promise<void>): void {
+  #trackBrokerChange(work: Promise<void>): void {
     this.#busy += 1;
     this.#background(
       work.then(() => {
@@ -320,7 +323,7 @@ export class Operator {
     work.catch((error: unknown) => this.#world.fail(error));
   }
 
-  #note(text: string): void {
+  #trace(text: string): void {
     this.#world.trace.line(() => `ADMIN ${text}`);
   }
 }

@@ -9,10 +9,10 @@ import type { BrokerId } from '../src/raft/types.js';
 import { encodeRecordBatch } from '../src/records/batch-encode.js';
 import type { BatchProducer } from '../src/records/batch-header.js';
 import type { ClientSafety } from './checkers/client-safety.js';
-import { holds } from './checkers/violation.js';
+import { assertInvariant } from './checkers/violation.js';
 import type { ClientPort } from './client-port.js';
-import { WALL_EPOCH_MS } from './process.js';
-import type { Random } from './random.js';
+import { WALL_EPOCH_MS } from './runtime/process.js';
+import type { Random } from './runtime/random.js';
 
 export const TOPIC = 'orders';
 const PRODUCE_TIMEOUT_MS = 1_000;
@@ -27,9 +27,9 @@ const RETRY_PAUSE_MS = 20;
  */
 const AGES = 8;
 const AGE_STEP_MS = 500;
-const ECHO_CHANCE = 0.1;
+const DUPLICATE_CHANCE = 0.1;
 /** Mean delay of a duplicate batch. */
-const ECHO_MS = 400;
+const DUPLICATE_DELAY_MS = 400;
 
 /** State of an idempotent producer, which has at most one batch in flight. */
 interface Identity {
@@ -40,11 +40,11 @@ interface Identity {
 }
 
 /** Result of all attempts to send one batch. */
-interface Fate {
+interface SendResult {
   outcome: SendOutcome;
   baseOffset: number | undefined;
   /** Whether any attempt has an unknown outcome, so that the batch may have been or may still be appended. */
-  isUnsure: boolean;
+  isOutcomeUnknown: boolean;
 }
 
 export class Producers {
@@ -53,7 +53,7 @@ export class Producers {
   readonly #safety: ClientSafety;
   readonly #history: Operation[];
   readonly #paddingBytesMax: number;
-  readonly #onDefect: (error: unknown) => void;
+  readonly #onInternalError: (error: unknown) => void;
   /** Idempotent producer state, by client number. */
   readonly #identities = new Map<number, Identity>();
   readonly #ids = new Set<number>();
@@ -66,14 +66,14 @@ export class Producers {
     safety: ClientSafety,
     history: Operation[],
     paddingBytesMax: number,
-    onDefect: (error: unknown) => void,
+    onInternalError: (error: unknown) => void,
   ) {
     this.#port = port;
     this.#random = random;
     this.#safety = safety;
     this.#history = history;
     this.#paddingBytesMax = paddingBytesMax;
-    this.#onDefect = onDefect;
+    this.#onInternalError = onInternalError;
   }
 
   /** Stops the retries of idempotent producers. Non-idempotent producers can still send. */
@@ -82,7 +82,7 @@ export class Producers {
   }
 
   /** Obtains a producer ID for a client, which makes it idempotent. Resolves with false if the request fails. */
-  async identify(process: number, brokers: readonly BrokerId[]): Promise<boolean> {
+  async initProducer(process: number, brokers: readonly BrokerId[]): Promise<boolean> {
     if (this.#identities.has(process)) return true;
     try {
       const { producerId: id } = await this.#port.call(
@@ -90,7 +90,7 @@ export class Producers {
         PRODUCE_TIMEOUT_MS,
         (service, caller, options) => service.initProducer(caller, {}, options),
       );
-      holds(!this.#ids.has(id), 'I22', 'a producer ID must be allocated only once', { id });
+      assertInvariant(!this.#ids.has(id), 'I22', 'a producer ID must be allocated only once', { id });
       this.#ids.add(id);
       this.#identities.set(process, { id, epoch: 0, sequences: new Map() });
       return true;
@@ -109,10 +109,10 @@ export class Producers {
     const invokedAtMs = this.#port.nowMs;
     const identity = this.#identities.get(process);
     const batch = this.#batch(values, identity && producerOf(identity, partition));
-    const fate = await this.#attempts(partition, values, batch, identity !== undefined, brokers);
-    if (identity !== undefined) settle(identity, partition, values.length, fate);
+    const result = await this.#attempts(partition, values, batch, identity !== undefined, brokers);
+    if (identity !== undefined) updateProducerState(identity, partition, values.length, result);
     const completedAtMs = this.#port.nowMs;
-    const { outcome, baseOffset } = fate;
+    const { outcome, baseOffset } = result;
     const common = {
       kind: 'send',
       process,
@@ -133,50 +133,57 @@ export class Producers {
     batch: Uint8Array,
     isIdempotent: boolean,
     brokers: readonly BrokerId[],
-  ): Promise<Fate> {
-    const fate: Fate = { outcome: 'failed', baseOffset: undefined, isUnsure: false };
+  ): Promise<SendResult> {
+    const result: SendResult = { outcome: 'failed', baseOffset: undefined, isOutcomeUnknown: false };
     let broker = this.#random.pick(brokers);
     const attemptsMax = isIdempotent ? IDEMPOTENT_ATTEMPTS_MAX : ATTEMPTS_MAX;
     for (let attempt = 0; attempt < attemptsMax && !(isIdempotent && this.#stopped); attempt++) {
-      if (isIdempotent && this.#random.chance(ECHO_CHANCE)) {
-        fate.isUnsure = true;
-        this.#echo(partition, values, batch.slice(), this.#random.pick(brokers)).catch(this.#onDefect);
+      if (isIdempotent && this.#random.chance(DUPLICATE_CHANCE)) {
+        result.isOutcomeUnknown = true;
+        this.#sendDuplicate(partition, values, batch.slice(), this.#random.pick(brokers)).catch(
+          this.#onInternalError,
+        );
       }
       try {
         const { baseOffset, term } = await this.#produce(broker, partition, batch.slice());
         values.forEach((value, i) => this.#safety.acknowledged(partition, baseOffset + i, value, term));
-        return { outcome: 'ok', baseOffset, isUnsure: false };
+        return { outcome: 'ok', baseOffset, isOutcomeUnknown: false };
       } catch (error) {
         if (!(error instanceof BellwetherError)) throw error;
         const { reason, outcome, leaderHint } = error;
-        const isRefused = reason === 'OUT_OF_ORDER_SEQUENCE' || reason === 'FENCED_PRODUCER';
+        const isRejected = reason === 'OUT_OF_ORDER_SEQUENCE' || reason === 'FENCED_PRODUCER';
         const facts = { partition, values, message: error.message };
-        holds(
-          !isRefused,
+        assertInvariant(
+          !isRejected,
           'I22',
           "a producer's only in-flight batch must not be rejected as out of order or fenced",
           facts,
         );
-        if (outcome !== 'NOT_APPLIED') fate.isUnsure = true;
-        if (fate.isUnsure) fate.outcome = 'unknown';
-        if (outcome !== 'NOT_APPLIED' && !isIdempotent) return fate;
+        if (outcome !== 'NOT_APPLIED') result.isOutcomeUnknown = true;
+        if (result.isOutcomeUnknown) result.outcome = 'unknown';
+        if (outcome !== 'NOT_APPLIED' && !isIdempotent) return result;
         broker = leaderHint?.leader ?? this.#random.pick(brokers);
         if (leaderHint === undefined) await this.#port.sleep(this.#random.exponential(RETRY_PAUSE_MS));
       }
     }
-    return fate;
+    return result;
   }
 
   /**
    * Sends a delayed duplicate of a batch. The broker may append, deduplicate or reject it, but must not store it
    * twice.
    */
-  async #echo(partition: number, values: readonly number[], batch: Uint8Array, to: BrokerId): Promise<void> {
-    await this.#port.sleep(this.#random.exponential(ECHO_MS));
+  async #sendDuplicate(
+    partition: number,
+    values: readonly number[],
+    batch: Uint8Array,
+    to: BrokerId,
+  ): Promise<void> {
+    await this.#port.sleep(this.#random.exponential(DUPLICATE_DELAY_MS));
     if (this.#stopped) return;
     try {
       const { baseOffset, term } = await this.#produce(to, partition, batch);
-      values.forEach((value, i) => this.#safety.told(partition, baseOffset + i, value, term));
+      values.forEach((value, i) => this.#safety.checkAcknowledgement(partition, baseOffset + i, value, term));
     } catch (error) {
       if (!(error instanceof BellwetherError)) throw error;
     }
@@ -222,10 +229,15 @@ function producerOf({ id, epoch, sequences }: Identity, partition: number): Batc
  * Updates the producer state after a send. Success advances the sequence number, and an unknown outcome bumps the
  * producer epoch. After a definite failure, the next batch reuses the sequence number.
  */
-function settle(identity: Identity, partition: number, count: number, { outcome, isUnsure }: Fate): void {
+function updateProducerState(
+  identity: Identity,
+  partition: number,
+  count: number,
+  { outcome, isOutcomeUnknown }: SendResult,
+): void {
   if (outcome === 'ok') {
     identity.sequences.set(partition, (identity.sequences.get(partition) ?? 0) + count);
-  } else if (isUnsure) {
+  } else if (isOutcomeUnknown) {
     identity.epoch += 1;
     identity.sequences = new Map();
   }

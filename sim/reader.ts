@@ -26,7 +26,7 @@ export class Reader {
   async latest(via: BrokerId, partition: number): Promise<void> {
     const before = this.#safety.knownEnd(partition);
     const request = { topic: this.#topic, partition, at: 'latest' } as const;
-    const listed = await this.#ask(via, (service, caller, options) =>
+    const listed = await this.#tryCall(via, (service, caller, options) =>
       service.listOffset(caller, request, options),
     );
     if (listed !== undefined) this.#safety.listed(partition, before, listed.offset, listed.term);
@@ -36,7 +36,7 @@ export class Reader {
   async committed(via: BrokerId, partition: number): Promise<{ offset: number | undefined } | undefined> {
     const before = this.#safety.committedOffset(partition);
     const partitions = [{ topic: this.#topic, partition }];
-    const found = await this.#ask(via, (service, caller, options) =>
+    const found = await this.#tryCall(via, (service, caller, options) =>
       service.fetchOffsets(caller, { group: CONSUMER_GROUP, partitions }, options),
     );
     if (found === undefined) return undefined;
@@ -45,7 +45,7 @@ export class Reader {
     return { offset };
   }
 
-  async #ask<T>(via: BrokerId, serve: Serve<T>): Promise<T | undefined> {
+  async #tryCall<T>(via: BrokerId, serve: Serve<T>): Promise<T | undefined> {
     try {
       return await this.#port.call(via, READ_TIMEOUT_MS, serve);
     } catch (error) {

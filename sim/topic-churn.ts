@@ -4,7 +4,7 @@ import { BellwetherError } from '../src/errors/bellwether-error.js';
 import type { BrokerId } from '../src/raft/types.js';
 import { encodeRecordBatch } from '../src/records/batch-encode.js';
 import type { ClientPort } from './client-port.js';
-import type { Random } from './random.js';
+import type { Random } from './runtime/random.js';
 
 const TIMEOUT_MS = 2_000;
 const PARTITIONS = 2;

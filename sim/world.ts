@@ -2,24 +2,24 @@
 
 import { UNLIMITED } from '../src/cluster/topic-config.js';
 import type { Broker } from '../src/broker/broker.js';
-import type { SnapshotSpacing } from '../src/cluster/cluster-log.js';
+import type { SnapshotPolicy } from '../src/cluster/cluster-log.js';
 import type { BellwetherError } from '../src/errors/bellwether-error.js';
 import { FEATURE_LEVEL, FEATURE_LEVEL_FIRST } from '../src/base/feature-level.js';
 import type { BrokerId } from '../src/raft/types.js';
 import { ClientSafety } from './checkers/client-safety.js';
 import { Observer } from './checkers/observer.js';
-import { holds, Violation } from './checkers/violation.js';
-import { Watch, WATCH_MS } from './checkers/watch.js';
+import { assertInvariant, Violation } from './checkers/violation.js';
+import { PeriodicChecks, CHECK_INTERVAL_MS } from './checkers/periodic-checks.js';
 import { ClientPort } from './client-port.js';
 import { TOPIC } from './producers.js';
-import { SimDisk } from './disk.js';
+import { SimDisk } from './runtime/disk.js';
 import { canLoseDisk, type Machine, newMachine } from './machine.js';
-import { Network } from './network.js';
-import type { InjectedBug } from './injected-bugs/bug.js';
-import { SimProcess } from './process.js';
-import { Random } from './random.js';
-import { OUTSIDE, Scheduler } from './scheduler.js';
-import { Trace } from './trace.js';
+import { Network } from './runtime/network.js';
+import type { InjectedBug } from './runtime/injected-bug.js';
+import { SimProcess } from './runtime/process.js';
+import { Random } from './runtime/random.js';
+import { OUTSIDE, Scheduler } from './runtime/scheduler.js';
+import { Trace } from './runtime/trace.js';
 import type { LeaderBalance } from '../src/broker/base/broker-options.js';
 
 /** Maximum time for the cluster to start, in simulated time. */
@@ -35,7 +35,7 @@ export interface WorldOptions {
   readonly partitions: number;
   /** Whether the cluster runs brokers of two releases. Each restart may change a broker's release. */
   readonly mixesReleases?: boolean | undefined;
-  readonly snapshotSpacing?: SnapshotSpacing | undefined;
+  readonly snapshotSpacing?: SnapshotPolicy | undefined;
   readonly leaderBalance?: LeaderBalance | undefined;
   readonly bug?: InjectedBug | undefined;
   readonly print?: ((line: string) => void) | undefined;
@@ -44,7 +44,7 @@ export interface WorldOptions {
 export class World {
   readonly random: Random;
   readonly scheduler = new Scheduler((owner) => {
-    if (owner instanceof SimProcess) this.guard(() => this.observer.look(owner));
+    if (owner instanceof SimProcess) this.guard(() => this.observer.inspect(owner));
   });
   readonly trace: Trace;
   readonly network: Network;
@@ -61,7 +61,7 @@ export class World {
     (partition) => this.groupOf(partition),
     () => this.scheduler.nowMs,
   );
-  readonly watch: Watch;
+  readonly periodicChecks: PeriodicChecks;
   readonly machines: Machine[];
   /** Broker IDs of the machines that have not been removed. */
   readonly ids: BrokerId[] = [];
@@ -91,7 +91,7 @@ export class World {
         if (sender === from) this.guard(() => this.observer.sent(sender, group, message));
       },
     );
-    this.watch = new Watch(this.observer, this.network);
+    this.periodicChecks = new PeriodicChecks(this.observer, this.network);
     this.port = new ClientPort(this.scheduler, this.random.fork(), (id) => this.machine(id).process);
     this.machines = [];
     for (let i = 0; i < options.brokers; i++) this.#newMachine(false);
@@ -116,17 +116,17 @@ export class World {
    * Marks a machine whose broker was removed from the cluster.
    * @param keepsRunning Whether the removed broker keeps running, which must not affect the cluster.
    */
-  retire(machine: Machine, stays: boolean): void {
-    machine.gone = true;
+  retire(machine: Machine, keepsRunning: boolean): void {
+    machine.removed = true;
     machine.leaving = false;
     this.ids.splice(this.ids.indexOf(machine.id), 1);
-    if (!stays) this.kill(machine, false);
+    if (!keepsRunning) this.kill(machine, false);
   }
 
   /** The live broker with the most recent cluster metadata. */
   get newestBroker(): Broker | undefined {
     return this.live
-      .filter(({ id }) => !this.machine(id).gone)
+      .filter(({ id }) => !this.machine(id).removed)
       .map(({ broker }) => broker)
       .filter((broker) => broker !== undefined)
       .sort((a, b) => b.cluster.appliedIndex - a.cluster.appliedIndex)[0];
@@ -180,13 +180,13 @@ export class World {
   }
 
   /** Starts the periodic checks. */
-  startWatch(): void {
-    this.scheduler.after(WATCH_MS, OUTSIDE, () => {
+  startPeriodicChecks(): void {
+    this.scheduler.after(CHECK_INTERVAL_MS, OUTSIDE, () => {
       this.guard(() => {
-        this.watch.look(this.live);
-        this.port.checkAnswers();
+        this.periodicChecks.check(this.live);
+        this.port.checkTimeouts();
       });
-      this.startWatch();
+      this.startPeriodicChecks();
     });
   }
 
@@ -197,12 +197,12 @@ export class World {
       START_MS_MAX,
       () => this.live.length === this.machines.length && this.live.every((one) => this.#isRegistered(one)),
     );
-    holds(
+    assertInvariant(
       this.live.every((one) => this.#isRegistered(one)),
       'L1',
       'all brokers must register when no faults are active',
     );
-    let made = false;
+    let isCreated = false;
     // Disable the default retention of seven days, so that records are deleted only in ways that the checkers
     // track.
     const config = { retention_ms: UNLIMITED };
@@ -212,15 +212,15 @@ export class World {
       .call('n1', 5_000, (service, caller, options) => service.createTopic(caller, request, options))
       .then(
         () => {
-          made = true;
+          isCreated = true;
         },
         (error: unknown) => this.fail(error),
       );
-    await this.run(START_MS_MAX, () => made);
+    await this.run(START_MS_MAX, () => isCreated);
     const topic = this.live[0]?.broker?.cluster.state.topics.get(TOPIC);
     for (const { group } of topic?.partitions ?? []) this.#groups.push(group);
-    if (!made) throw new Violation('L1', 'topic creation must succeed when no faults are active');
-    for (const { disk } of this.machines) disk.lie = this.options.bug?.diskLie;
+    if (!isCreated) throw new Violation('L1', 'topic creation must succeed when no faults are active');
+    for (const { disk } of this.machines) disk.bug = this.options.bug?.diskBug;
   }
 
   #isRegistered({ broker }: SimProcess): boolean {
@@ -234,12 +234,12 @@ export class World {
 
   boot(machine: Machine): void {
     const { id, disk } = machine;
-    const { failSync, failWrite, fullUntilMs } = disk.manners;
+    const { failSync, failWrite, fullUntilMs } = disk.behavior;
     machine.mayFail = failSync !== undefined || failWrite !== undefined || fullUntilMs > 0;
-    machine.lives += 1;
-    this.network.light(id);
+    machine.bootCount += 1;
+    this.network.powerOn(id);
     this.network.improved(...this.ids);
-    this.trace.line(() => `${id} starts (boot ${String(machine.lives)})`);
+    this.trace.line(() => `${id} starts (boot ${String(machine.bootCount)})`);
     const random = this.random.fork();
     const process = new SimProcess({
       id,
@@ -247,7 +247,7 @@ export class World {
       bootstrap: machine.joins ? [] : this.initialBrokers,
       snapshotSpacing: this.options.snapshotSpacing,
       leaderBalance: this.options.leaderBalance,
-      life: machine.lives,
+      bootCount: machine.bootCount,
       featureLevel: this.#drawFeatureLevel(machine),
       disk,
       network: this.network,
@@ -263,7 +263,7 @@ export class World {
       bug: this.options.bug,
       onRecovered: (at, groups) =>
         this.guard(() => {
-          holds(machine.lost !== 'damaged', 'I23', 'a broker must not start from a corrupt disk', {
+          assertInvariant(machine.lost !== 'damaged', 'I23', 'a broker must not start from a corrupt disk', {
             broker: id,
           });
           this.observer.recovered(at, groups);
@@ -280,8 +280,8 @@ export class World {
    */
   #drawFeatureLevel({ featureLevelMin }: Machine): number {
     if (this.options.mixesReleases !== true) return FEATURE_LEVEL;
-    const inForce = this.newestBroker?.cluster.state.featureLevel ?? FEATURE_LEVEL_FIRST;
-    const lowest = Math.max(inForce, featureLevelMin);
+    const active = this.newestBroker?.cluster.state.featureLevel ?? FEATURE_LEVEL_FIRST;
+    const lowest = Math.max(active, featureLevelMin);
     return lowest + this.#releases.below(FEATURE_LEVEL - lowest + 1);
   }
 
@@ -292,7 +292,7 @@ export class World {
   #upgrade(machine: Machine): void {
     machine.featureLevelMin = FEATURE_LEVEL;
     this.scheduler.after(UPGRADE_MS, OUTSIDE, () => {
-      if (machine.process?.failure === undefined || machine.gone) return;
+      if (machine.process?.failure === undefined || machine.removed) return;
       this.kill(machine, false);
       this.boot(machine);
     });
@@ -304,13 +304,13 @@ export class World {
       this.#upgrade(machine);
       return;
     }
-    const ofDisk = error.reason === 'STORAGE_FAILED' || error.reason === 'DATA_DIRECTORY_UNUSABLE';
-    const ofDamage = error.reason === 'STORAGE_CORRUPT' || error.reason.startsWith('DATA_DIRECTORY_');
+    const isDiskError = error.reason === 'STORAGE_FAILED' || error.reason === 'DATA_DIRECTORY_UNUSABLE';
+    const isCorruption = error.reason === 'STORAGE_CORRUPT' || error.reason.startsWith('DATA_DIRECTORY_');
     const expected =
-      (ofDisk && machine.mayFail) ||
+      (isDiskError && machine.mayFail) ||
       (error.reason === 'CLUSTER_MISMATCH' &&
-        (machine.lost === 'wiped' || machine.gone || machine.joining || machine.leaving)) ||
-      (ofDamage && machine.lost === 'damaged');
+        (machine.lost === 'wiped' || machine.removed || machine.joining || machine.leaving)) ||
+      (isCorruption && machine.lost === 'damaged');
     if (!expected) {
       this.fail(
         new Violation(
@@ -330,17 +330,17 @@ export class World {
    * Kills the broker process.
    * @param crashesMachine Whether the machine also loses power, so that unsynced data may be lost.
    */
-  kill(machine: Machine, machineToo: boolean): void {
+  kill(machine: Machine, crashesMachine: boolean): void {
     const { process, id } = machine;
-    this.trace.line(() => `${id} ${machineToo ? 'loses power' : 'is killed'}`);
-    if (machineToo) this.network.darken(id);
+    this.trace.line(() => `${id} ${crashesMachine ? 'loses power' : 'is killed'}`);
+    if (crashesMachine) this.network.powerOff(id);
     if (process !== undefined && process.state !== 'dead') {
       this.guard(() => this.observer.died(process));
       machine.clockAheadMs = process.clockAheadMs;
       process.kill();
     }
     machine.process = undefined;
-    if (machineToo) machine.disk.crash();
+    if (crashesMachine) machine.disk.crash();
   }
 
   /** Replaces the machine's disk with an empty one. The process must already be dead. */
@@ -352,7 +352,7 @@ export class World {
   }
 
   /** Marks the machine's disk as irreparably corrupt. The process must already be dead. */
-  damaged(machine: Machine): void {
+  markCorrupt(machine: Machine): void {
     machine.lost = 'damaged';
     this.observer.lost(machine.id);
   }

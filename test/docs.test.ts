@@ -144,7 +144,8 @@ describe('links', () => {
   });
 
   it('finds a link to nothing, and to no heading', () => {
-    const text = '[a](docs/CLI.md#up) [b](docs/CLI.md#down) [c](docs/NO.md) [d](#quick-start) [e](https://a.b/c)';
+    const text =
+      '[a](docs/CLI.md#up) [b](docs/CLI.md#down) [c](docs/NO.md) [d](#quick-start) [e](https://a.b/c)';
     expect(linksOf(text).filter((link) => !leads('README.md', link))).toEqual([
       'docs/CLI.md#down',
       'docs/NO.md',

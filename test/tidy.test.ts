@@ -143,7 +143,7 @@ describe('layers', () => {
 });
 
 describe('directories', () => {
-  const product = [...sources.filter(({ path }) => path.startsWith('src/')), ...pages];
+  const product = [...sources, ...pages];
 
   it('no two directories import each other', () => {
     expect(mutualImports(product)).toEqual([]);
@@ -179,7 +179,7 @@ const RULES: readonly {
   {
     name: 'a subdirectory imports only lower subdirectories',
     rule: subdirectoryBreaches,
-    files: [...sources.filter(({ path }) => path.startsWith('src/')), ...pages],
+    files: [...sources, ...pages],
     bad: [
       file('src/broker/base/a.ts', "import type { B } from '../peers/b.js';"),
       file('src/broker/peers/a.ts', "import type { Broker } from '../broker.js';"),

@@ -9,7 +9,10 @@ import { fileURLToPath } from 'node:url';
 import { freePorts, HOST } from '../../dist/src/cli/launch/free-ports.js';
 import { PeerProxies } from '../../dist/src/cli/harness/peer-proxies.js';
 import { connect } from '../../dist/src/client/index.js';
-import { brokerFolder, localCertificates } from '../../dist/src/security/certificate-folder.js';
+import {
+  brokerCertificateDirectory,
+  localCertificates,
+} from '../../dist/src/security/certificate-directory.js';
 import { cpuSecondsOf, residentMibOf } from './proc.mjs';
 import { until } from './until.mjs';
 
@@ -93,7 +96,7 @@ export class BrokerProcesses {
     ids.forEach((id, i) => {
       const args = ['serve', '--id', id, '--listen', at(0, i), '--peer-listen', at(1, i)];
       args.push('--peers', peers, '--data', join(folder, id), ...flags);
-      if (tls) args.push('--tls-dir', brokerFolder(join(folder, 'certs'), id));
+      if (tls) args.push('--tls-dir', brokerCertificateDirectory(join(folder, 'certs'), id));
       const kafkaAddress = kafka ? at(3, i) : '';
       if (kafka) args.push('--kafka-listen', kafkaAddress);
       processes.#members.set(id, { id, address: at(0, i), kafkaAddress, args, child: undefined, log: [] });

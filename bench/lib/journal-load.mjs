@@ -2,11 +2,11 @@
 import { randomUUID } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { asGroupId, asLogIndex, asTerm, ENTRY_KIND } from '../../dist/src/raft/types.js';
+import { asRaftGroupId, asLogIndex, asTerm, ENTRY_KIND } from '../../dist/src/raft/types.js';
 import { Journal } from '../../dist/src/storage/journal/journal.js';
 import { createNodeFileSystem } from '../../dist/src/storage/fs/node-file-system.js';
 
-const GROUP = asGroupId(1);
+const GROUP = asRaftGroupId(1);
 const TERM = asTerm(1);
 
 /**

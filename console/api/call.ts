@@ -9,7 +9,7 @@ import type {
 import type { Outcome } from '../../src/errors/error-table.js';
 
 /** Maximum time to wait for a response. It is longer than the broker's own request timeout. */
-const CALL_MS_MAX = 20_000;
+const REQUEST_TIMEOUT_MS = 20_000;
 
 /**
  * SDK methods that `call` can invoke. Records use a separate JSON encoding, so fetch and produce have their own
@@ -172,16 +172,16 @@ export function get<T>(path: string): Promise<T> {
 async function post<T>(method: string, args: readonly unknown[], signal?: AbortSignal): Promise<T> {
   const headers = { 'content-type': 'application/json', 'x-bellwether-console': '1' };
   const body = JSON.stringify(args);
-  const answer = await request<{ readonly result: T } | undefined>(
+  const payload = await request<{ readonly result: T } | undefined>(
     method,
     { method: 'POST', headers, body },
     signal,
   );
-  return answer?.result as T;
+  return payload?.result as T;
 }
 
 async function request<T>(path: string, init: RequestInit, signal?: AbortSignal): Promise<T> {
-  const deadline = AbortSignal.timeout(CALL_MS_MAX);
+  const deadline = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
   const response = await fetch(`/console/api/${path}`, {
     ...init,
     signal: signal === undefined ? deadline : AbortSignal.any([signal, deadline]),
@@ -189,13 +189,13 @@ async function request<T>(path: string, init: RequestInit, signal?: AbortSignal)
     if (signal?.aborted === true) throw error;
     throw new ApiError('UNREACHABLE', 'The broker that serves this page is unreachable.', 'UNKNOWN');
   });
-  const answer: unknown = await response.json().catch(() => undefined);
-  if (response.ok) return answer as T;
-  throw refusal(response.status, answer);
+  const payload: unknown = await response.json().catch(() => undefined);
+  if (response.ok) return payload as T;
+  throw toApiError(response.status, payload);
 }
 
-function refusal(status: number, answer: unknown): ApiError {
-  const { error } = (answer ?? {}) as {
+function toApiError(status: number, payload: unknown): ApiError {
+  const { error } = (payload ?? {}) as {
     readonly error?: { readonly reason: string; readonly message: string; readonly outcome: Outcome };
   };
   if (error !== undefined) return new ApiError(error.reason, error.message, error.outcome);

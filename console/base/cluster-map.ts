@@ -1,10 +1,10 @@
 /**
  * The cluster map: a compact table of the leader of every partition. Brokers are encoded as indexes into `brokers`.
  */
-import type { LeadershipChange } from '../../src/client/types/leadership-types.js';
+import type { LeadershipChange } from '../../src/client/types/leadership.js';
 
 /** Broker index that means "no broker", for example for a partition without a leader. */
-export const NOBODY = -1;
+export const NO_BROKER = -1;
 
 export interface MappedTopic {
   readonly name: string;
@@ -23,7 +23,7 @@ export interface ClusterMap {
 }
 
 /** Returns a copy of the map in which internal topics are listed after user topics. */
-export function arranged(map: ClusterMap): ClusterMap {
+export function withInternalTopicsLast(map: ClusterMap): ClusterMap {
   const [own, others] = [true, false].map((isOwn) =>
     map.topics.filter(({ name }) => name.startsWith('__') === isOwn),
   );
@@ -38,12 +38,13 @@ export function arranged(map: ClusterMap): ClusterMap {
 export function applyChange(map: ClusterMap, { sequence, topic, partition, leader }: LeadershipChange): void {
   if (sequence <= map.sequence) return;
   map.sequence = sequence;
-  const place = map.brokers.indexOf(leader);
+  const brokerIndex = map.brokers.indexOf(leader);
   const leaders = map.topics.find(({ name }) => name === topic)?.leaders;
-  if (place >= 0 && leaders !== undefined && partition < leaders.length) leaders[partition] = place;
+  if (brokerIndex >= 0 && leaders !== undefined && partition < leaders.length)
+    leaders[partition] = brokerIndex;
 }
 
-export interface Tally {
+export interface LeaderCounts {
   readonly partitions: number;
   readonly leaderless: number;
   /** Number of partitions that have a leader other than their preferred leader. */
@@ -52,7 +53,7 @@ export interface Tally {
   readonly ledBy: readonly number[];
 }
 
-export function tallyOf(map: ClusterMap): Tally {
+export function countLeaders(map: ClusterMap): LeaderCounts {
   const ledBy = map.brokers.map(() => 0);
   let partitions = 0;
   let leaderless = 0;
@@ -60,7 +61,7 @@ export function tallyOf(map: ClusterMap): Tally {
   for (const { leaders, preferred } of map.topics) {
     partitions += leaders.length;
     for (const [partition, leader] of leaders.entries()) {
-      if (leader === NOBODY) leaderless++;
+      if (leader === NO_BROKER) leaderless++;
       else {
         ledBy[leader] = (ledBy[leader] ?? 0) + 1;
         if (preferred[partition] !== leader) notPreferred++;

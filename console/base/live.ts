@@ -5,9 +5,9 @@
  * stream fails, the store reports the lost connection, reconnects and resumes.
  */
 import { useLayoutEffect, useState } from 'preact/hooks';
-import type { LeadershipChange } from '../../src/client/types/leadership-types.js';
+import type { LeadershipChange } from '../../src/client/types/leadership.js';
 import { ApiError, call, get } from '../api/call.js';
-import { applyChange, arranged, type ClusterMap } from './cluster-map.js';
+import { applyChange, withInternalTopicsLast, type ClusterMap } from './cluster-map.js';
 
 /** Delay before reconnecting after the event stream fails. */
 const RETRY_MS = 1_000;
@@ -18,7 +18,7 @@ const HISTORY_LIMIT = 1_000;
 /** Maximum number of leader changes retained in memory. The oldest are evicted first. */
 const CHANGES_MAX = 10_000;
 
-export interface Live {
+export interface LiveState {
   /** Connection state. In state `lost` the broker is unreachable and the other fields are stale. */
   readonly state: 'connecting' | 'live' | 'lost' | 'refused';
   readonly map: ClusterMap | undefined;
@@ -30,7 +30,7 @@ export interface Live {
   readonly error: ApiError | undefined;
 }
 
-let now: Live = {
+let current: LiveState = {
   state: 'connecting',
   map: undefined,
   changes: undefined,
@@ -42,19 +42,19 @@ const bySequence = new Map<number, LeadershipChange>();
 const fresh = new Set<number>();
 let source: EventSource | undefined;
 let retry: ReturnType<typeof setTimeout> | undefined;
-let drawing = false;
+let isPublishScheduled = false;
 let isFollowed = false;
 
 /**
  * Returns the live cluster state and re-renders the component when it changes. Leader changes are batched per
  * animation frame.
  */
-export function useLive(): Live {
-  const [live, setLive] = useState(now);
+export function useLive(): LiveState {
+  const [live, setLive] = useState(current);
   // Subscribe before the first paint, because the cluster map may arrive before a regular effect runs.
   useLayoutEffect(() => {
     const changed = (): void => {
-      setLive(now);
+      setLive(current);
     };
     listeners.add(changed);
     changed();
@@ -72,26 +72,26 @@ export function useLive(): Live {
 export function followCluster(): void {
   if (isFollowed) return;
   isFollowed = true;
-  document.addEventListener('visibilitychange', looked);
-  looked();
+  document.addEventListener('visibilitychange', onVisibilityChange);
+  onVisibilityChange();
 }
 
 export function leaveCluster(): void {
   isFollowed = false;
-  document.removeEventListener('visibilitychange', looked);
+  document.removeEventListener('visibilitychange', onVisibilityChange);
   pause();
 }
 
-function looked(): void {
+function onVisibilityChange(): void {
   if (document.hidden) pause();
-  else if (source === undefined) void begin();
+  else if (source === undefined) void connect();
 }
 
 /** Resolves when the first connection attempt has either loaded the cluster map or failed. */
-export function firstSeen(): Promise<void> {
+export function initialLoad(): Promise<void> {
   return new Promise((resolve) => {
     const changed = (): void => {
-      if (now.state === 'connecting') return;
+      if (current.state === 'connecting') return;
       listeners.delete(changed);
       resolve();
     };
@@ -106,19 +106,19 @@ function pause(): void {
   source = undefined;
 }
 
-async function begin(): Promise<void> {
+async function connect(): Promise<void> {
   clearTimeout(retry);
   try {
     const history = call('listFailovers', { limit: HISTORY_LIMIT });
     // The map is published before the history is awaited, so prevent an unhandled rejection in the meantime.
     history.catch(() => undefined);
-    const map = arranged(await get<ClusterMap>('map'));
+    const map = withInternalTopicsLast(await get<ClusterMap>('map'));
     publish({ state: 'live', map, error: undefined });
     listen(map.sequence);
-    for (const change of (await history).toReversed()) remember(change);
-    publish({ changes: ordered() });
+    for (const change of (await history).toReversed()) storeChange(change);
+    publish({ changes: sortedChanges() });
   } catch (error) {
-    lose(error);
+    handleFailure(error);
   }
 }
 
@@ -129,41 +129,41 @@ function listen(after: number): void {
   source = stream;
   stream.addEventListener('leadership', ({ data }: MessageEvent<string>) => {
     const change = JSON.parse(data) as LeadershipChange;
-    if (now.map !== undefined) applyChange(now.map, change);
+    if (current.map !== undefined) applyChange(current.map, change);
     if (!bySequence.has(change.sequence)) fresh.add(change.sequence);
-    remember(change);
-    drawSoon();
+    storeChange(change);
+    schedulePublish();
   });
   stream.addEventListener('map', ({ data }: MessageEvent<string>) => {
-    const map = arranged(JSON.parse(data) as ClusterMap);
+    const map = withInternalTopicsLast(JSON.parse(data) as ClusterMap);
     // Reapply the known leader changes, because the broker may have built this map before it received the latest
     // ones.
-    for (const change of ordered()) applyChange(map, change);
+    for (const change of sortedChanges()) applyChange(map, change);
     publish({ map });
   });
   stream.addEventListener('error', (event) => {
     if (source !== stream) return;
     pause();
-    lose(event instanceof MessageEvent ? refusalOf(event.data) : undefined);
+    handleFailure(event instanceof MessageEvent ? parseErrorEvent(event.data) : undefined);
   });
 }
 
 /** Publishes a connection failure and schedules a reconnect. */
-function lose(error: unknown): void {
+function handleFailure(error: unknown): void {
   pause();
-  const refused =
+  const isRejected =
     error instanceof ApiError && ['UNAUTHENTICATED', 'PERMISSION_DENIED'].includes(error.reason);
-  publish(refused ? { state: 'refused', error } : { state: 'lost' });
-  if (!document.hidden && isFollowed) retry = setTimeout(() => void begin(), RETRY_MS);
+  publish(isRejected ? { state: 'refused', error } : { state: 'lost' });
+  if (!document.hidden && isFollowed) retry = setTimeout(() => void connect(), RETRY_MS);
 }
 
-function refusalOf(data: unknown): ApiError | undefined {
+function parseErrorEvent(data: unknown): ApiError | undefined {
   if (typeof data !== 'string') return undefined;
   const { reason, message } = JSON.parse(data) as { readonly reason: string; readonly message: string };
   return new ApiError(reason, message, 'NOT_APPLIED');
 }
 
-function remember(change: LeadershipChange): void {
+function storeChange(change: LeadershipChange): void {
   const known = bySequence.get(change.sequence);
   // The broker resends a change when its first write is acknowledged. Do not overwrite that version with an older
   // one from the history.
@@ -175,23 +175,23 @@ function remember(change: LeadershipChange): void {
   fresh.delete(oldest);
 }
 
-function ordered(): LeadershipChange[] {
+function sortedChanges(): LeadershipChange[] {
   return [...bySequence.values()].sort((one, other) => one.sequence - other.sequence);
 }
 
 /**
  * Publishes the leader changes on the next animation frame, so that a burst of thousands causes only one render.
  */
-function drawSoon(): void {
-  if (drawing) return;
-  drawing = true;
+function schedulePublish(): void {
+  if (isPublishScheduled) return;
+  isPublishScheduled = true;
   requestAnimationFrame(() => {
-    drawing = false;
-    publish({ changes: ordered() });
+    isPublishScheduled = false;
+    publish({ changes: sortedChanges() });
   });
 }
 
-function publish(part: Partial<Live>): void {
-  now = { ...now, fresh, ...part };
+function publish(part: Partial<LiveState>): void {
+  current = { ...current, fresh, ...part };
   for (const listener of listeners) listener();
 }

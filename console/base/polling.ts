@@ -9,13 +9,13 @@ const REFRESH_MS = 5_000;
  * Minimum polling delay, as a multiple of the last request's duration, so that expensive requests are sent less
  * often.
  */
-const REST = 10;
-const REST_MS_MAX = 60_000;
+const BACKOFF_FACTOR = 10;
+const BACKOFF_MS_MAX = 60_000;
 
 /** Delay before retrying a failed request. It is short because the broker may recover quickly. */
 const RETRY_MS = 1_000;
 
-export interface Answer<T> {
+export interface PollResult<T> {
   /** Most recent successful result. It is retained when a later request fails. */
   readonly data: T | undefined;
   /** Error from the last request, if that request failed. */
@@ -31,11 +31,11 @@ export interface Answer<T> {
 export function usePolled<T>(
   load: () => Promise<T>,
   key: string,
-  everyMs = REFRESH_MS,
-  first?: T,
-): Answer<T> {
-  const [answer, setAnswer] = useState<Omit<Answer<T>, 'refresh'> & { readonly key: string }>({
-    data: first,
+  intervalMs = REFRESH_MS,
+  initialData?: T,
+): PollResult<T> {
+  const [polled, setPolled] = useState<Omit<PollResult<T>, 'refresh'> & { readonly key: string }>({
+    data: initialData,
     error: undefined,
     key,
   });
@@ -46,16 +46,16 @@ export function usePolled<T>(
   useLayoutEffect(() => {
     const polling = poll(
       () => latest.current(),
-      everyMs,
-      answer.data !== undefined && answer.key === key,
+      intervalMs,
+      polled.data !== undefined && polled.key === key,
       (part) => {
-        setAnswer((before) => ({ data: before.key === key ? before.data : undefined, ...part, key }));
+        setPolled((before) => ({ data: before.key === key ? before.data : undefined, ...part, key }));
       },
     );
     refresh.current = polling.now;
     return polling.stop;
-  }, [key, everyMs]);
-  const { data, error } = answer.key === key ? answer : { data: undefined, error: undefined };
+  }, [key, intervalMs]);
+  const { data, error } = polled.key === key ? polled : { data: undefined, error: undefined };
   return {
     data,
     error,
@@ -65,41 +65,42 @@ export function usePolled<T>(
   };
 }
 
-type Told<T> = { readonly data: T; readonly error: undefined } | { readonly error: ApiError };
+type PollOutcome<T> = { readonly data: T; readonly error: undefined } | { readonly error: ApiError };
 
 function poll<T>(
   load: () => Promise<T>,
-  everyMs: number,
-  isAnswered: boolean,
-  tell: (answer: Told<T>) => void,
+  intervalMs: number,
+  hasInitialData: boolean,
+  onOutcome: (polled: PollOutcome<T>) => void,
 ) {
   let timer: ReturnType<typeof setTimeout> | undefined;
   let round = 0;
   const now = async (): Promise<void> => {
     clearTimeout(timer);
-    const mine = ++round;
-    const askedMs = performance.now();
-    const answer = await load().then(
-      (data): Told<T> => ({ data, error: undefined }),
-      (error: unknown): Told<T> => ({ error: asApiError(error) }),
+    const ownRound = ++round;
+    const startMs = performance.now();
+    const polled = await load().then(
+      (data): PollOutcome<T> => ({ data, error: undefined }),
+      (error: unknown): PollOutcome<T> => ({ error: asApiError(error) }),
     );
-    if (mine !== round) return;
-    tell(answer);
-    const restMs = Math.min(REST_MS_MAX, (performance.now() - askedMs) * REST);
-    const pauseMs = answer.error === undefined ? Math.max(everyMs, restMs) : Math.min(RETRY_MS, everyMs);
+    if (ownRound !== round) return;
+    onOutcome(polled);
+    const backoffMs = Math.min(BACKOFF_MS_MAX, (performance.now() - startMs) * BACKOFF_FACTOR);
+    const pauseMs =
+      polled.error === undefined ? Math.max(intervalMs, backoffMs) : Math.min(RETRY_MS, intervalMs);
     if (!document.hidden) timer = setTimeout(() => void now(), pauseMs);
   };
-  const looked = (): void => {
+  const onVisibilityChange = (): void => {
     if (document.hidden) clearTimeout(timer);
     else void now();
   };
-  document.addEventListener('visibilitychange', looked);
-  if (isAnswered) timer = setTimeout(() => void now(), everyMs);
+  document.addEventListener('visibilitychange', onVisibilityChange);
+  if (hasInitialData) timer = setTimeout(() => void now(), intervalMs);
   else void now();
   const stop = (): void => {
     round++;
     clearTimeout(timer);
-    document.removeEventListener('visibilitychange', looked);
+    document.removeEventListener('visibilitychange', onVisibilityChange);
   };
   return { now: () => void now(), stop };
 }

@@ -7,22 +7,22 @@ const BASE = '/console/';
  * A parsed console URL. For example, `/console/topics/orders?tab=records` has the path segments `topics` and
  * `orders` and the query parameter `tab`.
  */
-export interface Place {
+export interface Route {
   readonly path: readonly string[];
   readonly query: Readonly<Record<string, string>>;
 }
 
-export function placeOf(pathname: string, search: string): Place {
+export function parseRoute(pathname: string, search: string): Route {
   const path = pathname
     .slice(BASE.length)
     .split('/')
     .filter((part) => part !== '')
-    .map((part) => decoded(part.replace(/^~/, '')));
+    .map((part) => decodeSegment(part.replace(/^~/, '')));
   return { path, query: Object.fromEntries(new URLSearchParams(search)) };
 }
 
 /** Builds the URL of a view. Query parameters that are undefined or empty are omitted. */
-export function addressOf(
+export function urlOf(
   path: readonly string[],
   query: Readonly<Record<string, string | undefined>> = {},
 ): string {
@@ -37,29 +37,29 @@ export function addressOf(
 }
 
 /** Navigates to a console URL. With `replace`, it replaces the current history entry instead of adding one. */
-export function goTo(address: string, { replace = false }: { readonly replace?: boolean } = {}): void {
+export function navigate(address: string, { replace = false }: { readonly replace?: boolean } = {}): void {
   if (replace) history.replaceState(undefined, '', address);
   else history.pushState(undefined, '', address);
   dispatchEvent(new Event('popstate'));
 }
 
 /** Returns the current route and re-renders the component when the route changes. */
-export function usePlace(): Place {
-  const [place, setPlace] = useState(here);
+export function useRoute(): Route {
+  const [route, setRoute] = useState(currentRoute);
   useEffect(() => {
     const moved = (): void => {
-      setPlace(here());
+      setRoute(currentRoute());
     };
     addEventListener('popstate', moved);
     return () => {
       removeEventListener('popstate', moved);
     };
   }, []);
-  return place;
+  return route;
 }
 
 /** Intercepts clicks on links within the console, so that they change the view without a page reload. */
-export function followLinks(): void {
+export function interceptLinks(): void {
   document.addEventListener('click', (event) => {
     if (event.defaultPrevented || event.button !== 0) return;
     if (event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return;
@@ -68,17 +68,17 @@ export function followLinks(): void {
     if (link.origin !== location.origin || !link.pathname.startsWith(BASE)) return;
     if (link.pathname.startsWith(`${BASE}api/`)) return;
     event.preventDefault();
-    goTo(link.href);
+    navigate(link.href);
     scrollTo(0, 0);
   });
 }
 
-function here(): Place {
-  return placeOf(location.pathname, location.search);
+function currentRoute(): Route {
+  return parseRoute(location.pathname, location.search);
 }
 
 /** Decodes a path segment. A segment with invalid percent-encoding, as in a mistyped URL, is returned unchanged. */
-function decoded(part: string): string {
+function decodeSegment(part: string): string {
   try {
     return decodeURIComponent(part);
   } catch {

@@ -8,7 +8,7 @@
 /** Matches arguments that need no quoting in any shell. */
 const PLAIN = /^[\w@%+=:,./-]+$/;
 
-const UNSEEN = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
+const NON_PRINTABLE = /[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
 
 /** Returns a `bellwether` command line, with arguments quoted as necessary. */
 export function commandLine(...words: readonly (string | number)[]): string {
@@ -18,10 +18,10 @@ export function commandLine(...words: readonly (string | number)[]): string {
 /** Quotes one shell argument if necessary. */
 export function quoted(text: string): string {
   if (PLAIN.test(text)) return text;
-  if (text.search(UNSEEN) < 0) return `'${text.replaceAll("'", String.raw`'\''`)}'`;
+  if (text.search(NON_PRINTABLE) < 0) return `'${text.replaceAll("'", String.raw`'\''`)}'`;
   // Use $'...' quoting, which bash, zsh and POSIX.1-2024 shells support.
   const escaped = text.replaceAll('\\', String.raw`\\`).replaceAll("'", String.raw`\'`);
-  return `$'${escaped.replaceAll(UNSEEN, octal)}'`;
+  return `$'${escaped.replaceAll(NON_PRINTABLE, octal)}'`;
 }
 
 /** Returns a quoted `printf` format string that prints exactly `text`. */
@@ -29,7 +29,7 @@ export function printfFormat(text: string): string {
   const escaped = text
     .replaceAll('\\', String.raw`\\`)
     .replaceAll('%', '%%')
-    .replaceAll(UNSEEN, octal);
+    .replaceAll(NON_PRINTABLE, octal);
   return `'${escaped.replaceAll("'", String.raw`'\''`)}'`;
 }
 

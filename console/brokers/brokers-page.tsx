@@ -1,9 +1,5 @@
 /** The Brokers page: each broker's health, version and leader count, and whether it is safe to stop. */
-import type {
-  BrokerDescription,
-  BrokerHealth,
-  BrokerStopCheck,
-} from '../../src/client/types/types-cluster.js';
+import type { BrokerDescription, BrokerHealth, BrokerStopCheck } from '../../src/client/types/cluster.js';
 import { call } from '../api/call.js';
 import { useLive } from '../base/live.js';
 import { BrokerName } from '../parts/broker-name.js';
@@ -11,7 +7,7 @@ import { Command } from '../parts/command.js';
 import { Loaded } from '../parts/notices.js';
 import { usePolled } from '../base/polling.js';
 import { commandLine } from '../base/shell.js';
-import { count, counted, dateTime, size } from '../base/words.js';
+import { count, pluralize, dateTime, size } from '../base/format.js';
 
 export function BrokersPage() {
   const brokers = usePolled(() => call('listBrokers'), 'brokers');
@@ -19,7 +15,7 @@ export function BrokersPage() {
   return (
     <>
       <h1>Brokers</h1>
-      <Loaded answer={brokers}>
+      <Loaded result={brokers}>
         {(all) => (
           <ul class="broker-cards">
             {all.map((broker) => (
@@ -56,17 +52,17 @@ function Broker({ broker, health }: BrokerProps) {
       </h2>
       <Health health={health} alive={broker.alive} />
       <dl>
-        <Fact name="Leads" value={counted(leaderCount, 'partition')} />
-        <Fact name="Hosts" value={counted(replicaCount, 'replica')} />
-        <Fact name="Version" value={releaseText(broker, health)} />
-        <Fact name="Client address" value={address === '' ? 'unknown' : address} />
-        <Fact name="Peer address" value={peerAddress} />
-        {rack !== '' && <Fact name="Rack" value={rack} />}
+        <Detail name="Leads" value={pluralize(leaderCount, 'partition')} />
+        <Detail name="Hosts" value={pluralize(replicaCount, 'replica')} />
+        <Detail name="Version" value={versionText(broker, health)} />
+        <Detail name="Client address" value={address === '' ? 'unknown' : address} />
+        <Detail name="Peer address" value={peerAddress} />
+        {rack !== '' && <Detail name="Rack" value={rack} />}
         {health?.diskFreeBytes !== undefined && (
-          <Fact name="Free disk space" value={size(health.diskFreeBytes)} />
+          <Detail name="Free disk space" value={size(health.diskFreeBytes)} />
         )}
         {health?.certificatesEndMs !== undefined && (
-          <Fact name="Certificate expiry" value={dateTime(health.certificatesEndMs)} />
+          <Detail name="Certificate expiry" value={dateTime(health.certificatesEndMs)} />
         )}
       </dl>
       {broker.alive && <StopCheck id={id} />}
@@ -74,7 +70,7 @@ function Broker({ broker, health }: BrokerProps) {
   );
 }
 
-function Fact({ name, value }: { readonly name: string; readonly value: string }) {
+function Detail({ name, value }: { readonly name: string; readonly value: string }) {
   return (
     <div>
       <dt>{name}</dt>
@@ -105,10 +101,10 @@ function Health({ health, alive }: { readonly health: BrokerHealth | undefined; 
 
 /** Shows whether a broker is safe to stop. It polls because the result changes when another broker fails. */
 function StopCheck({ id }: { readonly id: string }) {
-  const answer = usePolled(() => call('checkBrokerStop', id), id);
+  const stopCheck = usePolled(() => call('checkBrokerStop', id), id);
   return (
     <>
-      <Loaded answer={answer}>{(check) => <p class="stop">{stopText(check)}</p>}</Loaded>
+      <Loaded result={stopCheck}>{(check) => <p class="stop">{stopText(check)}</p>}</Loaded>
       <Command line={commandLine('broker', 'can-stop', id)} />
     </>
   );
@@ -118,7 +114,7 @@ function stopText({ canStop, blockedPartitions, examples }: BrokerStopCheck): st
   if (canStop) return 'Safe to stop: all partitions remain writable without this broker.';
   const named = examples.slice(0, 3).map(({ topic, partition }) => `${topic} / ${String(partition)}`);
   const more = blockedPartitions > named.length ? ', …' : '';
-  return `Not safe to stop: ${counted(blockedPartitions, 'partition')} would be unavailable for writes (${named.join(', ')}${more}).`;
+  return `Not safe to stop: ${pluralize(blockedPartitions, 'partition')} would be unavailable for writes (${named.join(', ')}${more}).`;
 }
 
 function statusText({ status }: BrokerDescription): string {
@@ -136,7 +132,7 @@ function statusText({ status }: BrokerDescription): string {
   }
 }
 
-function releaseText(broker: BrokerDescription, health: BrokerHealth | undefined): string {
+function versionText(broker: BrokerDescription, health: BrokerHealth | undefined): string {
   const version = health?.version ?? broker.version ?? 'unknown';
   const level = health?.featureLevel ?? broker.featureLevel;
   return level === undefined ? version : `${version}, feature level ${count(level)}`;

@@ -3,12 +3,12 @@
  * grid.
  */
 import { brokerColour } from '../parts/broker-name.js';
-import { count } from '../base/words.js';
-import type { ClusterMap, Tally } from '../base/cluster-map.js';
+import { count } from '../base/format.js';
+import type { ClusterMap, LeaderCounts } from '../base/cluster-map.js';
 
 interface BrokerStripProps {
   readonly map: ClusterMap;
-  readonly tally: Tally;
+  readonly tally: LeaderCounts;
   readonly highlighted: number | undefined;
   readonly onHighlight: (broker: number | undefined) => void;
 }
@@ -16,30 +16,30 @@ interface BrokerStripProps {
 export function BrokerStrip({ map, tally, highlighted, onHighlight }: BrokerStripProps) {
   return (
     <ul class="brokers" aria-label="Brokers">
-      {map.brokers.map((id, place) => {
-        const alive = map.alive[place] === true;
-        const led = tally.ledBy[place] ?? 0;
+      {map.brokers.map((id, index) => {
+        const alive = map.alive[index] === true;
+        const led = tally.ledBy[index] ?? 0;
         return (
           <li key={id}>
             <button
               type="button"
               class={alive ? 'broker' : 'broker down'}
-              aria-pressed={highlighted === place}
+              aria-pressed={highlighted === index}
               title="Highlight the partitions that this broker leads"
               onClick={() => {
-                onHighlight(highlighted === place ? undefined : place);
+                onHighlight(highlighted === index ? undefined : index);
               }}
             >
-              <i class="swatch" style={{ background: brokerColour(place) }} />
+              <i class="swatch" style={{ background: brokerColour(index) }} />
               <strong>{id}</strong>
-              <span class="soft">{stateOf(alive, map.controller === place)}</span>
+              <span class="soft">{stateOf(alive, map.controller === index)}</span>
               <span class="led">
                 <span class="soft">leads</span> {count(led)}
               </span>
               <span class="share">
                 <i
                   style={{
-                    background: brokerColour(place),
+                    background: brokerColour(index),
                     width: `${String((led / Math.max(1, tally.partitions)) * 100)}%`,
                   }}
                 />

@@ -1,14 +1,14 @@
 /** The Cluster page: the brokers, the leader of every partition and the leadership history. */
 import { useState } from 'preact/hooks';
-import { type Live, useLive } from '../base/live.js';
+import { type LiveState, useLive } from '../base/live.js';
 import { Command } from '../parts/command.js';
 import { Loading } from '../parts/notices.js';
-import { addressOf, goTo, usePlace } from '../base/router.js';
+import { urlOf, navigate, useRoute } from '../base/router.js';
 import { commandLine } from '../base/shell.js';
-import { counted, listed } from '../base/words.js';
+import { pluralize, joinList } from '../base/format.js';
 import { BrokerStrip } from './broker-strip.js';
-import { type ClusterMap, type Tally, tallyOf } from '../base/cluster-map.js';
-import { extentOf, PartitionGrid } from './partition-grid.js';
+import { type ClusterMap, type LeaderCounts, countLeaders } from '../base/cluster-map.js';
+import { gridSummary, PartitionGrid } from './partition-grid.js';
 import { PartitionPanel } from './partition-panel.js';
 import { lastChange, Timeline } from './timeline.js';
 
@@ -18,14 +18,14 @@ export function ClusterPage() {
   return <Cluster live={live} map={live.map} />;
 }
 
-function Cluster({ live, map }: { readonly live: Live; readonly map: ClusterMap }) {
+function Cluster({ live, map }: { readonly live: LiveState; readonly map: ClusterMap }) {
   const [highlighted, setHighlighted] = useState<number | undefined>();
-  const tally = tallyOf(map);
-  const { topic, partition } = usePlace().query;
+  const tally = countLeaders(map);
+  const { topic, partition } = useRoute().query;
   const chosen = topic === undefined ? undefined : { topic, partition: Number(partition ?? 0) };
-  const place = map.topics.findIndex(({ name }) => name === topic);
+  const index = map.topics.findIndex(({ name }) => name === topic);
   const select = (name: string, number: number): void => {
-    goTo(addressOf([], { topic: name, partition: String(number) }), { replace: chosen !== undefined });
+    navigate(urlOf([], { topic: name, partition: String(number) }), { replace: chosen !== undefined });
   };
   return (
     <>
@@ -34,7 +34,7 @@ function Cluster({ live, map }: { readonly live: Live; readonly map: ClusterMap 
       <div class={chosen === undefined ? 'picture' : 'picture with-panel'}>
         <section aria-labelledby="partitions">
           <h2 id="partitions">
-            Partitions <span class="soft">{extentOf(map, tally.partitions)}</span>
+            Partitions <span class="soft">{gridSummary(map, tally.partitions)}</span>
           </h2>
           {tally.partitions === 0 ? (
             <NoTopics />
@@ -42,7 +42,7 @@ function Cluster({ live, map }: { readonly live: Live; readonly map: ClusterMap 
             <PartitionGrid
               map={map}
               highlighted={highlighted}
-              selected={chosen && place >= 0 ? { topic: place, partition: chosen.partition } : undefined}
+              selected={chosen && index >= 0 ? { topic: index, partition: chosen.partition } : undefined}
               onSelect={(cell) => {
                 select(map.topics[cell.topic]?.name ?? '', cell.partition);
               }}
@@ -50,7 +50,7 @@ function Cluster({ live, map }: { readonly live: Live; readonly map: ClusterMap 
           )}
           {tally.notPreferred > 0 && (
             <p class="soft">
-              Clipped corner: not led by the preferred leader ({counted(tally.notPreferred, 'partition')}).
+              Clipped corner: not led by the preferred leader ({pluralize(tally.notPreferred, 'partition')}).
             </p>
           )}
         </section>
@@ -59,9 +59,9 @@ function Cluster({ live, map }: { readonly live: Live; readonly map: ClusterMap 
             key={JSON.stringify(chosen)}
             partition={chosen}
             brokers={map.brokers}
-            leader={map.topics[place]?.leaders[chosen.partition]}
+            leader={map.topics[index]?.leaders[chosen.partition]}
             onClose={() => {
-              goTo(addressOf([]), { replace: true });
+              navigate(urlOf([]), { replace: true });
               // Return the keyboard focus to the grid.
               document.querySelector<HTMLElement>('.grid')?.focus({ preventScroll: true });
             }}
@@ -86,18 +86,18 @@ function Cluster({ live, map }: { readonly live: Live; readonly map: ClusterMap 
 function NoTopics() {
   return (
     <p class="empty">
-      No topics yet. <a href={addressOf(['topics'])}>Create a topic</a>, or produce a record to create one
+      No topics yet. <a href={urlOf(['topics'])}>Create a topic</a>, or produce a record to create one
       automatically.
     </p>
   );
 }
 
 /** Summarizes the health of the cluster for the page heading. */
-function headlineOf({ brokers, alive }: ClusterMap, { leaderless, partitions }: Tally): string {
-  const down = brokers.filter((_, place) => alive[place] !== true);
-  const brokersDown = `${listed(down)} ${down.length === 1 ? 'is' : 'are'} unreachable`;
+function headlineOf({ brokers, alive }: ClusterMap, { leaderless, partitions }: LeaderCounts): string {
+  const down = brokers.filter((_, index) => alive[index] !== true);
+  const brokersDown = `${joinList(down)} ${down.length === 1 ? 'is' : 'are'} unreachable`;
   if (leaderless > 0) {
-    const without = `${counted(leaderless, 'partition')} ${leaderless === 1 ? 'has' : 'have'} no leader`;
+    const without = `${pluralize(leaderless, 'partition')} ${leaderless === 1 ? 'has' : 'have'} no leader`;
     return down.length === 0 ? `${without}.` : `${without}: ${brokersDown}.`;
   }
   if (down.length > 0) return `${brokersDown}. Every partition has a leader.`;

@@ -5,7 +5,7 @@
  * When a broker fails, all of its partitions change leader within milliseconds. The timeline shows them as one
  * episode instead of thousands of events.
  */
-import type { LeadershipChange, LeadershipTimeline } from '../../src/client/types/leadership-types.js';
+import type { LeadershipChange, LeadershipTimeline } from '../../src/client/types/leadership.js';
 
 /** Maximum gap between consecutive leader changes of one episode. A longer gap starts a new episode. */
 const EPISODE_GAP_MS = 2_000;
@@ -22,24 +22,24 @@ export function episodesOf(changes: readonly LeadershipChange[]): Episode[] {
   const episodes: LeadershipChange[][] = [];
   const open = new Map<string, LeadershipChange[]>();
   for (const change of changes) {
-    const reason = reasonOf(change);
+    const reason = episodeKey(change);
     const episode = open.get(reason);
     const last = episode?.at(-1);
     if (episode !== undefined && last !== undefined && near(last, change)) {
       episode.push(change);
     } else {
-      const begun = [change];
-      episodes.push(begun);
-      open.set(reason, begun);
+      const started = [change];
+      episodes.push(started);
+      open.set(reason, started);
     }
   }
   return episodes
     .reverse()
-    .sort((one, other) => beginOf(other) - beginOf(one))
+    .sort((one, other) => startTimeOf(other) - startTimeOf(one))
     .map((each) => ({ id: each[0]?.sequence ?? 0, changes: each }));
 }
 
-function beginOf([first]: readonly LeadershipChange[]): number {
+function startTimeOf([first]: readonly LeadershipChange[]): number {
   return first?.changedAtMs ?? 0;
 }
 
@@ -48,7 +48,7 @@ function near(one: LeadershipChange, other: LeadershipChange): boolean {
 }
 
 /** Returns the key that all leader changes of one episode share. */
-function reasonOf({ cause, leader, previousLeader = '' }: LeadershipChange): string {
+function episodeKey({ cause, leader, previousLeader = '' }: LeadershipChange): string {
   switch (cause) {
     case 'CREATED':
     case 'RESTARTED':
@@ -94,13 +94,13 @@ export function phasesOf(timeline: LeadershipTimeline): Phase[] {
 const MEDIANS_MAX = 4;
 
 /** Factor by which the time axis is extended to leave space for the first-write phase. */
-const ROOM = 1.4;
+const AXIS_HEADROOM = 1.4;
 
 /** Returns the length of the time axis: a round number of milliseconds that fits all bars except outliers. */
 export function scaleOf(changes: readonly LeadershipChange[]): number {
   const totals = totalsOf(changes);
   const median = totals[Math.floor((totals.length - 1) / 2)] ?? 0;
-  const wanted = Math.max(1, Math.min(totals.at(-1) ?? 0, median * MEDIANS_MAX)) * ROOM;
+  const wanted = Math.max(1, Math.min(totals.at(-1) ?? 0, median * MEDIANS_MAX)) * AXIS_HEADROOM;
   const magnitude = 10 ** Math.floor(Math.log10(wanted));
   const steps = [1, 2, 4, 6, 8, 10];
   return magnitude * (steps.find((step) => step * magnitude >= wanted) ?? 10);

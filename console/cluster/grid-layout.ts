@@ -44,7 +44,7 @@ export interface GridLayout {
   readonly height: number;
 }
 
-export interface CellPlace {
+export interface CellRef {
   readonly topic: number;
   readonly partition: number;
 }
@@ -85,7 +85,7 @@ export function cornerOf(
 }
 
 /** Returns the partition at a point, or undefined if the point is outside all cells. */
-export function cellAt({ blocks, pitch }: GridLayout, x: number, y: number): CellPlace | undefined {
+export function cellAt({ blocks, pitch }: GridLayout, x: number, y: number): CellRef | undefined {
   for (const block of blocks) {
     const column = Math.floor((x - block.x) / pitch);
     const row = Math.floor((y - block.y - LABEL_HEIGHT) / pitch);
@@ -108,7 +108,7 @@ export function blocksBetween({ blocks, pitch }: GridLayout, top: number, bottom
  * Returns the cell that a navigation key moves to. Left and right move by one partition, and up and down move by
  * one row. Moving past either end of a topic continues in the adjacent topic.
  */
-export function neighbourOf(layout: GridLayout, from: CellPlace, key: string): CellPlace | undefined {
+export function neighbourOf(layout: GridLayout, from: CellRef, key: string): CellRef | undefined {
   const { blocks } = layout;
   const block = blocks[from.topic];
   if (block === undefined) return undefined;

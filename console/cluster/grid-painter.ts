@@ -1,6 +1,6 @@
 /** Paints the partition grid on a canvas, coloured by leader. A cell glows briefly when its leader changes. */
-import { visible } from '../base/visible-text.js';
-import { type ClusterMap, type MappedTopic, NOBODY } from '../base/cluster-map.js';
+import { escapeInvisible } from '../base/visible-text.js';
+import { type ClusterMap, type MappedTopic, NO_BROKER } from '../base/cluster-map.js';
 import { type Block, blocksBetween, cornerOf, type GridLayout } from './grid-layout.js';
 
 /** Duration of the glow animation after a leader change. */
@@ -14,7 +14,7 @@ const BROKER_COLOURS = 7;
 
 const FONT = 'system-ui, sans-serif';
 
-export interface Picture {
+export interface GridView {
   readonly map: ClusterMap;
   readonly layout: GridLayout;
   /** Vertical scroll offset of the viewport, in pixels. */
@@ -34,7 +34,7 @@ interface Glow {
 export class GridPainter {
   readonly #canvas: HTMLCanvasElement;
   /** Offscreen canvas that caches the grid without the glow, which is drawn over it on each animation frame. */
-  readonly #still = document.createElement('canvas');
+  readonly #offscreen = document.createElement('canvas');
   /** Leaders at the time of the last repaint, keyed by topic. */
   #painted = new Map<string, readonly number[]>();
   #glows: Glow[] = [];
@@ -44,28 +44,30 @@ export class GridPainter {
     this.#canvas = canvas;
   }
 
-  paint(picture: Picture): void {
-    this.#noticeChanges(picture.map.topics);
-    const blocks = blocksBetween(picture.layout, picture.top, picture.top + picture.height);
+  paint(view: GridView): void {
+    this.#detectChanges(view.map.topics);
+    const blocks = blocksBetween(view.layout, view.top, view.top + view.height);
     const styles = getComputedStyle(this.#canvas);
     const colour = (name: string): string => styles.getPropertyValue(name);
-    const context = cleared(this.#still, picture);
+    const context = clearCanvas(this.#offscreen, view);
     if (context === null) return;
-    drawNames(context, blocks, picture.map.topics, colour('--soft'));
-    for (let place = NOBODY; place < picture.map.brokers.length; place++) {
-      const faint = picture.highlighted !== undefined && picture.highlighted !== place;
+    drawNames(context, blocks, view.map.topics, colour('--soft'));
+    for (let brokerIndex = NO_BROKER; brokerIndex < view.map.brokers.length; brokerIndex++) {
+      const faint = view.highlighted !== undefined && view.highlighted !== brokerIndex;
       context.globalAlpha = faint ? 0.18 : 1;
-      const fill = colour(place === NOBODY ? '--nobody' : `--broker-${String(place % BROKER_COLOURS)}`);
-      drawCells(context, picture, blocks, place, fill, colour('--paper'));
+      const fill = colour(
+        brokerIndex === NO_BROKER ? '--nobody' : `--broker-${String(brokerIndex % BROKER_COLOURS)}`,
+      );
+      drawCells(context, view, blocks, brokerIndex, fill, colour('--paper'));
     }
-    this.#show(picture, blocks, colour('--glow'));
+    this.#show(view, blocks, colour('--glow'));
   }
 
   stop(): void {
     cancelAnimationFrame(this.#frame);
   }
 
-  #noticeChanges(topics: readonly MappedTopic[]): void {
+  #detectChanges(topics: readonly MappedTopic[]): void {
     const changed = new Map<string, readonly number[]>();
     for (const { name, leaders } of topics) {
       const before = this.#painted.get(name);
@@ -84,12 +86,12 @@ export class GridPainter {
    * Copies the cached grid to the visible canvas and draws the glow. Repeats on each animation frame until the glow
    * has faded.
    */
-  #show(picture: Picture, blocks: readonly Block[], glow: string): void {
+  #show(view: GridView, blocks: readonly Block[], glow: string): void {
     cancelAnimationFrame(this.#frame);
-    const { layout, map, width, height, top } = picture;
-    const context = cleared(this.#canvas, picture);
-    if (context === null || this.#still.width === 0 || this.#still.height === 0) return;
-    context.drawImage(this.#still, 0, top, width, height);
+    const { layout, map, width, height, top } = view;
+    const context = clearCanvas(this.#canvas, view);
+    if (context === null || this.#offscreen.width === 0 || this.#offscreen.height === 0) return;
+    context.drawImage(this.#offscreen, 0, top, width, height);
     const now = performance.now();
     this.#glows = this.#glows.filter(({ sinceMs }) => now - sinceMs < GLOW_MS);
     context.fillStyle = glow;
@@ -102,14 +104,14 @@ export class GridPainter {
         }
       }
     }
-    if (this.#glows.length > 0) this.#frame = requestAnimationFrame(() => this.#show(picture, blocks, glow));
+    if (this.#glows.length > 0) this.#frame = requestAnimationFrame(() => this.#show(view, blocks, glow));
   }
 }
 
 /** Resizes and clears a canvas, and returns a drawing context that uses layout coordinates. */
-function cleared(
+function clearCanvas(
   canvas: HTMLCanvasElement,
-  { width, height, top }: Picture,
+  { width, height, top }: GridView,
 ): CanvasRenderingContext2D | null {
   const ratio = devicePixelRatio;
   const [wide, high] = [Math.round(width * ratio), Math.round(height * ratio)];
@@ -133,12 +135,12 @@ function drawNames(
   context.textBaseline = 'top';
   context.textAlign = 'left';
   for (const { topic, x, y, width } of blocks) {
-    context.fillText(fitted(context, visible(topics[topic]?.name ?? ''), width), x, y);
+    context.fillText(truncateToFit(context, escapeInvisible(topics[topic]?.name ?? ''), width), x, y);
   }
 }
 
 /** Truncates text to fit `width`, adding an ellipsis if it was shortened. */
-function fitted(context: CanvasRenderingContext2D, text: string, width: number): string {
+function truncateToFit(context: CanvasRenderingContext2D, text: string, width: number): string {
   if (context.measureText(text).width <= width) return text;
   let end = Math.min(text.length, Math.floor(width / 4));
   while (end > 1 && context.measureText(`${text.slice(0, end)}…`).width > width) end--;
@@ -151,9 +153,9 @@ function fitted(context: CanvasRenderingContext2D, text: string, width: number):
  */
 function drawCells(
   context: CanvasRenderingContext2D,
-  { layout, map, top, height }: Picture,
+  { layout, map, top, height }: GridView,
   blocks: readonly Block[],
-  place: number,
+  brokerIndex: number,
   fill: string,
   paper: string,
 ): void {
@@ -167,13 +169,14 @@ function drawCells(
     const firstRow = Math.max(0, Math.floor((top - block.y) / pitch) - 3);
     const end = Math.min(leaders.length, (firstRow + Math.ceil(height / pitch) + 6) * block.columns);
     for (let partition = firstRow * block.columns; partition < end; partition++) {
-      if (leaders[partition] !== place) continue;
+      if (leaders[partition] !== brokerIndex) continue;
       const [x, y] = cornerOf(layout, block, partition);
       if (cell < 20) context.fillRect(x, y, cell, cell);
       else fillRounded(context, x, y, cell);
-      if (labelled) drawLabel(context, map.brokers[place] ?? 'none', partition, [x, y, cell], textColour);
+      if (labelled)
+        drawLabel(context, map.brokers[brokerIndex] ?? 'none', partition, [x, y, cell], textColour);
       context.fillStyle = fill;
-      if (place !== NOBODY && preferred[partition] !== place) marks.push([x, y]);
+      if (brokerIndex !== NO_BROKER && preferred[partition] !== brokerIndex) marks.push([x, y]);
     }
   }
   // Clip the corner of each partition that is not led by its preferred leader.
@@ -205,7 +208,7 @@ function drawLabel(
   context.textAlign = 'center';
   context.textBaseline = 'alphabetic';
   context.font = `600 13px ${FONT}`;
-  context.fillText(fitted(context, visible(leader), cell - 6), x + cell / 2, y + cell * 0.5);
+  context.fillText(truncateToFit(context, escapeInvisible(leader), cell - 6), x + cell / 2, y + cell * 0.5);
   context.font = `11px ${FONT}`;
   context.fillText(String(partition), x + cell / 2, y + cell * 0.82);
 }

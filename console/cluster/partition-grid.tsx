@@ -3,34 +3,34 @@
  * selects one.
  */
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { count } from '../base/words.js';
-import { type ClusterMap, NOBODY } from '../base/cluster-map.js';
-import { cellAt, type CellPlace, cornerOf, type GridLayout, layoutOf, neighbourOf } from './grid-layout.js';
+import { count } from '../base/format.js';
+import { type ClusterMap, NO_BROKER } from '../base/cluster-map.js';
+import { cellAt, type CellRef, cornerOf, type GridLayout, layoutOf, neighbourOf } from './grid-layout.js';
 import { GridPainter } from './grid-painter.js';
 
 interface PartitionGridProps {
   readonly map: ClusterMap;
   /** Index of the highlighted broker. The cells of all other brokers are dimmed. */
   readonly highlighted: number | undefined;
-  readonly selected: CellPlace | undefined;
-  readonly onSelect: (place: CellPlace) => void;
+  readonly selected: CellRef | undefined;
+  readonly onSelect: (place: CellRef) => void;
 }
 
 export function PartitionGrid({ map, highlighted, selected, onSelect }: PartitionGridProps) {
   const frame = useRef<HTMLDivElement>(null);
-  const [current, setCurrent] = useState<CellPlace | undefined>();
-  const { width, height, top } = useView(frame);
+  const [current, setCurrent] = useState<CellRef | undefined>();
+  const { width, height, top } = useViewport(frame);
   const sizes = map.topics.map(({ leaders }) => leaders.length).join();
   const layout = useMemo(
     () => layoutOf(sizes === '' || width === 0 ? [] : sizes.split(',').map(Number), width),
     [sizes, width],
   );
   const canvas = usePainter({ map, layout, width, height, top, highlighted });
-  const pointed = (event: MouseEvent): CellPlace | undefined => {
+  const cellUnderPointer = (event: MouseEvent): CellRef | undefined => {
     const corner = canvas.current?.getBoundingClientRect();
     return corner && cellAt(layout, event.clientX - corner.left, event.clientY - corner.top + top);
   };
-  const keyed = (event: KeyboardEvent): void => {
+  const handleKeyDown = (event: KeyboardEvent): void => {
     const at = current ?? selected ?? { topic: 0, partition: 0 };
     if (event.key === 'Enter' || event.key === ' ') onSelect(at);
     else {
@@ -48,9 +48,9 @@ export function PartitionGrid({ map, highlighted, selected, onSelect }: Partitio
       tabIndex={0}
       aria-label="Partitions, coloured by leader"
       aria-activedescendant={current && idOf(current)}
-      onKeyDown={keyed}
+      onKeyDown={handleKeyDown}
       onMouseMove={(event) => {
-        setCurrent((before) => same(before, pointed(event)));
+        setCurrent((before) => same(before, cellUnderPointer(event)));
       }}
       onMouseLeave={() => {
         setCurrent(undefined);
@@ -59,7 +59,7 @@ export function PartitionGrid({ map, highlighted, selected, onSelect }: Partitio
         setCurrent(undefined);
       }}
       onClick={(event) => {
-        const place = pointed(event);
+        const place = cellUnderPointer(event);
         if (place !== undefined) onSelect(place);
       }}
     >
@@ -76,22 +76,22 @@ export function PartitionGrid({ map, highlighted, selected, onSelect }: Partitio
 }
 
 /** Tracks the size and scroll offset of the grid's viewport. */
-function useView(frame: { readonly current: HTMLDivElement | null }) {
+function useViewport(frame: { readonly current: HTMLDivElement | null }) {
   const [view, setView] = useState({ width: 0, height: 0, top: 0 });
   useLayoutEffect(() => {
     const element = frame.current;
     if (element === null) return undefined;
-    const look = (): void => {
+    const measure = (): void => {
       const width = element.firstElementChild?.clientWidth ?? 0;
       setView({ width, height: element.clientHeight, top: element.scrollTop });
     };
-    const observer = new ResizeObserver(look);
+    const observer = new ResizeObserver(measure);
     observer.observe(element);
-    element.addEventListener('scroll', look, { passive: true });
-    look();
+    element.addEventListener('scroll', measure, { passive: true });
+    measure();
     return () => {
       observer.disconnect();
-      element.removeEventListener('scroll', look);
+      element.removeEventListener('scroll', measure);
     };
   }, [frame]);
   return view;
@@ -126,7 +126,7 @@ function usePainter(picture: Parameters<GridPainter['paint']>[0]) {
 interface OutlineProps {
   readonly kind: 'chosen' | 'pointed-at';
   readonly layout: GridLayout;
-  readonly place: CellPlace | undefined;
+  readonly place: CellRef | undefined;
 }
 
 /** Draws a cell's outline as an element above the canvas, so that pointer movement does not repaint the canvas. */
@@ -143,8 +143,8 @@ function Outline({ kind, layout, place }: OutlineProps) {
 interface CurrentCellProps {
   readonly map: ClusterMap;
   readonly layout: GridLayout;
-  readonly place: CellPlace;
-  readonly selected: CellPlace | undefined;
+  readonly place: CellRef;
+  readonly selected: CellRef | undefined;
   readonly width: number;
   readonly top: number;
 }
@@ -159,8 +159,8 @@ function CurrentCell({ map, layout, place, selected, width, top }: CurrentCellPr
   const mapped = map.topics[topic];
   if (block === undefined || mapped === undefined) return null;
   const [x, y] = cornerOf(layout, block, partition);
-  const leader = mapped.leaders[partition] ?? NOBODY;
-  const preferred = mapped.preferred[partition] ?? NOBODY;
+  const leader = mapped.leaders[partition] ?? NO_BROKER;
+  const preferred = mapped.preferred[partition] ?? NO_BROKER;
   const side = x > width / 2 ? { right: `${String(width - x - layout.cell)}px` } : { left: `${String(x)}px` };
   return (
     <div
@@ -175,34 +175,34 @@ function CurrentCell({ map, layout, place, selected, width, top }: CurrentCellPr
       <strong>
         {mapped.name} / {partition}
       </strong>{' '}
-      {leader === NOBODY ? 'has no leader' : `is led by ${String(map.brokers[leader])}`}
+      {leader === NO_BROKER ? 'has no leader' : `is led by ${String(map.brokers[leader])}`}
       {leader !== preferred &&
-        preferred !== NOBODY &&
+        preferred !== NO_BROKER &&
         `; the preferred leader is ${String(map.brokers[preferred])}`}
     </div>
   );
 }
 
-function scrollTo(frame: HTMLDivElement | null, layout: GridLayout, { topic, partition }: CellPlace): void {
+function scrollTo(frame: HTMLDivElement | null, layout: GridLayout, { topic, partition }: CellRef): void {
   const block = layout.blocks[topic];
   if (frame === null || block === undefined) return;
   const [, y] = cornerOf(layout, block, partition);
-  const room = 40;
-  if (y < frame.scrollTop + room) frame.scrollTop = y - room;
-  const bottom = y + layout.cell + room;
+  const margin = 40;
+  if (y < frame.scrollTop + margin) frame.scrollTop = y - margin;
+  const bottom = y + layout.cell + margin;
   if (bottom > frame.scrollTop + frame.clientHeight) frame.scrollTop = bottom - frame.clientHeight;
 }
 
-function idOf({ topic, partition }: CellPlace): string {
+function idOf({ topic, partition }: CellRef): string {
   return `partition-${String(topic)}-${String(partition)}`;
 }
 
 /** Returns `before` if both arguments refer to the same cell, which avoids a re-render. */
-function same(before: CellPlace | undefined, after: CellPlace | undefined): CellPlace | undefined {
+function same(before: CellRef | undefined, after: CellRef | undefined): CellRef | undefined {
   return before?.topic === after?.topic && before?.partition === after?.partition ? before : after;
 }
 
 /** Formats the partition and topic counts for the heading above the grid. */
-export function extentOf({ topics }: ClusterMap, partitions: number): string {
+export function gridSummary({ topics }: ClusterMap, partitions: number): string {
   return `${count(partitions)} in ${count(topics.length)} ${topics.length === 1 ? 'topic' : 'topics'}`;
 }

@@ -1,20 +1,20 @@
 /** Side panel for one partition. It explains the current leader and offers a leadership transfer. */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { standingWords } from '../../src/cli/reports/leadership-words.js';
-import type { LeaderExplanation, ReplicaStanding } from '../../src/client/types/leadership-types.js';
-import type { PartitionRef } from '../../src/client/types/types-base.js';
+import { describeReplica } from '../../src/cli/reports/leadership-text.js';
+import type { LeaderExplanation, ReplicaStanding } from '../../src/client/types/leadership.js';
+import type { PartitionRef } from '../../src/client/types/base.js';
 import { call } from '../api/call.js';
 import { BrokerName } from '../parts/broker-name.js';
 import { Command } from '../parts/command.js';
 import { Loaded } from '../parts/notices.js';
 import { usePolled } from '../base/polling.js';
-import { addressOf } from '../base/router.js';
+import { urlOf } from '../base/router.js';
 import { commandLine } from '../base/shell.js';
-import { duration, sentence } from '../base/words.js';
-import { MoveLeader } from './move-leader.js';
+import { duration, capitalize } from '../base/format.js';
+import { TransferLeadership } from './transfer-leadership.js';
 
 /** Polling interval for the leader explanation. It is short because replica lag and cool-downs change quickly. */
-const EXPLAIN_EVERY_MS = 2_000;
+const POLL_INTERVAL_MS = 2_000;
 
 interface PartitionPanelProps {
   readonly partition: PartitionRef;
@@ -27,9 +27,9 @@ interface PartitionPanelProps {
 export function PartitionPanel({ partition: ref, brokers, leader, onClose }: PartitionPanelProps) {
   const { topic, partition } = ref;
   const name = `${topic} ${String(partition)}`;
-  const answer = usePolled(() => call('explainLeader', { topic, partition }), name, EXPLAIN_EVERY_MS);
-  const { refresh } = answer;
-  const [refusedMs, setRefusedMs] = useState<number | undefined>();
+  const explanation = usePolled(() => call('explainLeader', { topic, partition }), name, POLL_INTERVAL_MS);
+  const { refresh } = explanation;
+  const [blockedMs, setBlockedMs] = useState<number | undefined>();
   const heading = useRef<HTMLHeadingElement>(null);
   useEffect(refresh, [leader]);
   useEffect(() => {
@@ -51,26 +51,26 @@ export function PartitionPanel({ partition: ref, brokers, leader, onClose }: Par
           ✕
         </button>
       </header>
-      <Loaded answer={answer}>
+      <Loaded result={explanation}>
         {(explained) => (
-          <Explained
+          <LeaderDetails
             {...{ explained, brokers }}
             partition={ref}
             onMoved={(ms) => {
-              setRefusedMs(ms);
+              setBlockedMs(ms);
               refresh();
             }}
           />
         )}
       </Loaded>
-      {refusedMs !== undefined && (
-        <p role="status">Leadership transferred. Writes were blocked for {duration(refusedMs)}.</p>
+      {blockedMs !== undefined && (
+        <p role="status">Leadership transferred. Writes were blocked for {duration(blockedMs)}.</p>
       )}
       {topic !== '__cluster' && (
         <p>
-          <a href={addressOf(['topics', topic, 'records'], { partition: String(partition) })}>Records</a>
+          <a href={urlOf(['topics', topic, 'records'], { partition: String(partition) })}>Records</a>
           {' · '}
-          <a href={addressOf(['topics', topic])}>All partitions of {topic}</a>
+          <a href={urlOf(['topics', topic])}>All partitions of {topic}</a>
         </p>
       )}
       <Command line={commandLine('explain', topic, partition)} />
@@ -78,27 +78,27 @@ export function PartitionPanel({ partition: ref, brokers, leader, onClose }: Par
   );
 }
 
-interface ExplainedProps {
+interface LeaderDetailsProps {
   readonly explained: LeaderExplanation;
   readonly brokers: readonly string[];
   readonly partition: PartitionRef;
-  readonly onMoved: (refusedMs: number) => void;
+  readonly onMoved: (blockedMs: number) => void;
 }
 
-function Explained({ explained, brokers, partition, onMoved }: ExplainedProps) {
+function LeaderDetails({ explained, brokers, partition, onMoved }: LeaderDetailsProps) {
   const { summary, replicas, preferredLeader, leader, term } = explained;
   return (
     <>
       <p class="summary" aria-live="polite">
-        {sentence(summary.replace(/^\S+: /, ''), brokers)}
+        {capitalize(summary.replace(/^\S+: /, ''), brokers)}
       </p>
       <ol class="replicas" aria-label="Replicas, in order of preference">
         {replicas.map((replica) => (
           <li key={replica.broker}>
             <BrokerName id={replica.broker} brokers={brokers} />
-            <span class="soft">{standingWords(replica, preferredLeader)}</span>
+            <span class="soft">{describeReplica(replica, preferredLeader)}</span>
             {mayLead(replica) && leader !== undefined && (
-              <MoveLeader
+              <TransferLeadership
                 partition={partition}
                 leader={leader}
                 term={term}

@@ -1,9 +1,9 @@
 /** The leadership timeline: recent leader changes with their causes and phase durations, newest first. */
 import { useMemo, useState } from 'preact/hooks';
-import { causeText } from '../../src/cli/reports/leadership-words.js';
-import type { LeadershipChange } from '../../src/client/types/leadership-types.js';
+import { causeText } from '../../src/cli/reports/leadership-text.js';
+import type { LeadershipChange } from '../../src/client/types/leadership.js';
 import { BrokerName } from '../parts/broker-name.js';
-import { ago, clockTime, count, counted, dateTime, duration, sentence } from '../base/words.js';
+import { ago, clockTime, count, pluralize, dateTime, duration, capitalize } from '../base/format.js';
 import {
   type Episode,
   episodesOf,
@@ -16,8 +16,8 @@ import {
 } from './episodes.js';
 
 /** Number of episodes, and of bars per episode, that are shown until the user expands the list. */
-const EPISODES_AT_FIRST = 12;
-const BARS_AT_FIRST = 4;
+const EPISODES_PER_PAGE = 12;
+const INITIAL_BARS = 4;
 const BARS_MAX = 300;
 
 /** Topic name under which leader changes of the metadata group are reported. */
@@ -42,7 +42,7 @@ interface TimelineProps {
 }
 
 export function Timeline({ changes, brokers, fresh, onSelect }: TimelineProps) {
-  const [shown, setShown] = useState(EPISODES_AT_FIRST);
+  const [shown, setShown] = useState(EPISODES_PER_PAGE);
   const episodes = useMemo(() => episodesOf(changes), [changes]);
   const drawn = episodes.slice(0, shown);
   const scaleMs = scaleOf(drawn.flatMap((episode) => episode.changes));
@@ -67,7 +67,7 @@ export function Timeline({ changes, brokers, fresh, onSelect }: TimelineProps) {
           type="button"
           class="plain"
           onClick={() => {
-            setShown(shown + EPISODES_AT_FIRST);
+            setShown(shown + EPISODES_PER_PAGE);
           }}
         >
           Show earlier changes
@@ -103,7 +103,7 @@ function Scale({ scaleMs }: { readonly scaleMs: number }) {
 type EpisodeProps = Omit<TimelineProps, 'changes'> & { readonly episode: Episode; readonly scaleMs: number };
 
 function EpisodeView({ episode: { changes }, brokers, fresh, scaleMs, onSelect }: EpisodeProps) {
-  const [barsMax, setBarsMax] = useState(BARS_AT_FIRST);
+  const [barsMax, setBarsMax] = useState(INITIAL_BARS);
   const [first] = changes;
   if (first === undefined) return null;
   const bars = slowestFirst(changes).slice(0, barsMax);
@@ -135,8 +135,8 @@ function EpisodeView({ episode: { changes }, brokers, fresh, scaleMs, onSelect }
             setBarsMax(BARS_MAX);
           }}
         >
-          {barsMax === BARS_AT_FIRST
-            ? `Showing the slowest ${String(BARS_AT_FIRST)} of ${count(changes.length)}. `
+          {barsMax === INITIAL_BARS
+            ? `Showing the slowest ${String(INITIAL_BARS)} of ${count(changes.length)}. `
             : ''}
           Show {changes.length > BARS_MAX ? `the slowest ${String(BARS_MAX)}` : 'all'}
         </button>
@@ -146,7 +146,7 @@ function EpisodeView({ episode: { changes }, brokers, fresh, scaleMs, onSelect }
 }
 
 function headlineOf({ cause, leader, previousLeader = 'the previous leader' }: LeadershipChange): string {
-  return sentence(causeText(cause, leader, previousLeader), [leader, previousLeader]);
+  return capitalize(causeText(cause, leader, previousLeader), [leader, previousLeader]);
 }
 
 /** Summarizes an episode, such as "3 partitions moved to n2; median 41 ms". */
@@ -155,7 +155,7 @@ function Summary({ changes, brokers }: Pick<TimelineProps, 'changes' | 'brokers'
   const leaders = newLeaders(changes);
   return (
     <>
-      {counted(changes.length, 'partition')} moved to{' '}
+      {pluralize(changes.length, 'partition')} moved to{' '}
       {leaders.map(([broker, partitions], index) => (
         <span key={broker}>
           {index > 0 && ', '}
@@ -178,7 +178,7 @@ function Bar({ change, brokers, scaleMs, isFresh, onSelect }: BarProps) {
   const { topic, partition, leader, previousLeader, term, timeline } = change;
   const phases = timeline === undefined ? [] : phasesOf(timeline);
   const isMetadata = topic === METADATA_TOPIC;
-  const told = phases.map(({ name, ms }) => `${name} ${duration(ms)}`).join(', ');
+  const phasesText = phases.map(({ name, ms }) => `${name} ${duration(ms)}`).join(', ');
   const name = isMetadata ? 'cluster metadata' : `${topic} / ${String(partition)}`;
   const percent = (ms: number): string => `${String(Math.min(100, (ms / scaleMs) * 100))}%`;
   return (
@@ -203,7 +203,7 @@ function Bar({ change, brokers, scaleMs, isFresh, onSelect }: BarProps) {
         )}
         <BrokerName id={leader} brokers={brokers} />
       </span>
-      <span class="track" title={`Term ${String(term)}: ${told}`}>
+      <span class="track" title={`Term ${String(term)}: ${phasesText}`}>
         {phases.map(({ name: phase, fromMs, ms }) => (
           <i
             key={phase}
@@ -211,9 +211,9 @@ function Bar({ change, brokers, scaleMs, isFresh, onSelect }: BarProps) {
             style={{ left: percent(fromMs), width: percent(Math.min(ms, Math.max(0, scaleMs - fromMs))) }}
           />
         ))}
-        <span class="visually-hidden">{told}</span>
+        <span class="visually-hidden">{phasesText}</span>
       </span>
-      <span class="figure">{figureOf(change)}</span>
+      <span class="figure">{downtimeText(change)}</span>
     </li>
   );
 }
@@ -222,7 +222,7 @@ function Bar({ change, brokers, scaleMs, isFresh, onSelect }: BarProps) {
  * Formats the time for which the partition was unavailable for writes. For a leadership transfer, this is the time
  * for which writes were blocked.
  */
-function figureOf({ timeline }: LeadershipChange): string {
+function downtimeText({ timeline }: LeadershipChange): string {
   if (timeline === undefined) return '';
   return duration(timeline.blockedMs ?? timeline.totalMs);
 }

@@ -1,15 +1,15 @@
 /** Computes the lag of a consumer group, in records and in time. */
-import type { GroupDescription, StoredOffset } from '../../src/client/types/types-offsets.js';
-import { inTurns } from '../../src/base/in-turns.js';
+import type { GroupDescription, StoredOffset } from '../../src/client/types/offsets.js';
+import { mapInBatches } from '../../src/base/map-in-batches.js';
 import { call, fetchRecords } from '../api/call.js';
 
 /** Maximum number of concurrent requests. */
-const ASKED_AT_ONCE = 8;
+const CONCURRENCY = 8;
 
 /**
  * Maximum number of partitions for which the time lag is measured. The partitions with the highest lag are chosen.
  */
-const DATED_MAX = 16;
+const TIME_LAG_PARTITIONS_MAX = 16;
 
 export interface PartitionLag extends StoredOffset {
   /**
@@ -32,15 +32,15 @@ export interface GroupLag {
 export async function loadGroup(group: string): Promise<GroupLag> {
   const description = await call('describeGroup', group);
   const bounds = await boundsOf(description.offsets);
-  const counted = description.offsets.map((stored) => ({ ...stored, ...lagOf(stored, bounds) }));
-  const behind = counted
+  const withLag = description.offsets.map((stored) => ({ ...stored, ...lagOf(stored, bounds) }));
+  const lagging = withLag
     .filter(({ lag = 0 }) => lag > 0)
     .sort((one, other) => (other.lag ?? 0) - (one.lag ?? 0))
-    .slice(0, DATED_MAX);
+    .slice(0, TIME_LAG_PARTITIONS_MAX);
   const ages = new Map(
-    await inTurns(behind, ASKED_AT_ONCE, async (each) => [nameOf(each), await ageOf(each)] as const),
+    await mapInBatches(lagging, CONCURRENCY, async (each) => [nameOf(each), await ageOf(each)] as const),
   );
-  const partitions = counted.map((each) => ({ ...each, lagMs: ages.get(nameOf(each)) }));
+  const partitions = withLag.map((each) => ({ ...each, lagMs: ages.get(nameOf(each)) }));
   return {
     description,
     partitions,
@@ -70,7 +70,7 @@ export function lagOf(
 
 async function boundsOf(offsets: readonly StoredOffset[]): Promise<Map<string, Bounds>> {
   const topics = [...new Set(offsets.map(({ topic }) => topic))];
-  const logs = await inTurns(topics, ASKED_AT_ONCE, async (topic) => {
+  const logs = await mapInBatches(topics, CONCURRENCY, async (topic) => {
     // The topic may have been deleted, or the user may lack permission to describe it.
     const found = await call('describeLogs', topic).catch(() => []);
     return found.map((log) => [nameOf({ topic, partition: log.partition }), log] as const);

@@ -1,15 +1,15 @@
 /** The page of one consumer group: its lag, lag history, committed offsets and members. */
 import { useEffect, useState } from 'preact/hooks';
-import type { GroupMember } from '../../src/client/types/types-offsets.js';
-import { grouped } from '../base/grouped.js';
+import type { GroupMember } from '../../src/client/types/offsets.js';
+import { groupBy } from '../base/group-by.js';
 import { Command } from '../parts/command.js';
 import { Loaded } from '../parts/notices.js';
 import { type Column, Table } from '../parts/table.js';
 import { usePolled } from '../base/polling.js';
-import { addressOf } from '../base/router.js';
+import { urlOf } from '../base/router.js';
 import { useSession } from '../base/session.js';
 import { commandLine } from '../base/shell.js';
-import { ago, count, counted, duration } from '../base/words.js';
+import { ago, count, pluralize, duration } from '../base/format.js';
 import { type GroupLag, loadGroup, nameOf, type PartitionLag } from './group-lag.js';
 import { stateText } from './groups-page.js';
 import { LagTrend, type Sample } from './lag-trend.js';
@@ -19,16 +19,16 @@ import { ResetForm } from './reset-form.js';
 const SAMPLES_MAX = 1_440;
 
 export function GroupPage({ group }: { readonly group: string }) {
-  const answer = usePolled(() => loadGroup(group), group);
-  const samples = useSamples(answer.data);
+  const polled = usePolled(() => loadGroup(group), group);
+  const samples = useSamples(polled.data);
   return (
     <>
       <p class="path">
-        <a href={addressOf(['groups'])}>Groups</a>
+        <a href={urlOf(['groups'])}>Groups</a>
       </p>
       <h1>{group}</h1>
-      <Loaded answer={answer}>
-        {(loaded) => <Group group={group} loaded={loaded} samples={samples} onChanged={answer.refresh} />}
+      <Loaded result={polled}>
+        {(loaded) => <Group group={group} loaded={loaded} samples={samples} onChanged={polled.refresh} />}
       </Loaded>
       <Command line={commandLine('group', 'describe', group)} />
     </>
@@ -51,7 +51,7 @@ function Group({ group, loaded, samples, onChanged }: GroupProps) {
       <dl class="facts">
         <div>
           <dt>Lag</dt>
-          <dd>{counted(lag, 'record')}</dd>
+          <dd>{pluralize(lag, 'record')}</dd>
         </div>
         <div>
           <dt>Oldest unconsumed record</dt>
@@ -94,10 +94,10 @@ function Group({ group, loaded, samples, onChanged }: GroupProps) {
 const OFFSET_COLUMNS: readonly Column<PartitionLag>[] = [
   {
     head: 'Partition',
-    by: nameOf,
+    sortKey: nameOf,
     cell: ({ topic, partition, offset }) => (
       <a
-        href={addressOf(['topics', topic, 'records'], {
+        href={urlOf(['topics', topic, 'records'], {
           partition: String(partition),
           from: 'offset',
           at: String(offset),
@@ -111,19 +111,19 @@ const OFFSET_COLUMNS: readonly Column<PartitionLag>[] = [
   {
     head: 'Lag (records)',
     kind: 'number',
-    by: ({ lag = -1 }) => lag,
+    sortKey: ({ lag = -1 }) => lag,
     cell: ({ lag }) => (lag === undefined ? 'unknown' : count(lag)),
   },
   {
     head: 'Lag (time)',
     kind: 'number',
-    by: ({ lagMs = -1 }) => lagMs,
+    sortKey: ({ lagMs = -1 }) => lagMs,
     cell: ({ lagMs }) => (lagMs === undefined ? '–' : duration(lagMs)),
   },
   {
     head: 'Committed offset',
     kind: 'number',
-    by: ({ offset }) => offset,
+    sortKey: ({ offset }) => offset,
     cell: ({ offset }) => count(offset),
   },
   {
@@ -134,15 +134,15 @@ const OFFSET_COLUMNS: readonly Column<PartitionLag>[] = [
   {
     head: 'Last commit',
     kind: 'number',
-    by: ({ committedAtMs }) => committedAtMs,
+    sortKey: ({ committedAtMs }) => committedAtMs,
     cell: ({ committedAtMs }) => ago(committedAtMs, Date.now()),
   },
 ];
 
 const MEMBER_COLUMNS: readonly Column<GroupMember>[] = [
-  { head: 'Member ID', by: ({ memberId }) => memberId, cell: ({ memberId }) => memberId },
-  { head: 'Client ID', by: ({ clientId = '' }) => clientId, cell: ({ clientId }) => clientId ?? '–' },
-  { head: 'Host', by: ({ host }) => host, cell: ({ host }) => host },
+  { head: 'Member ID', sortKey: ({ memberId }) => memberId, cell: ({ memberId }) => memberId },
+  { head: 'Client ID', sortKey: ({ clientId = '' }) => clientId, cell: ({ clientId }) => clientId ?? '–' },
+  { head: 'Host', sortKey: ({ host }) => host, cell: ({ host }) => host },
   {
     head: 'Assignment',
     kind: 'wide',
@@ -152,7 +152,7 @@ const MEMBER_COLUMNS: readonly Column<GroupMember>[] = [
 
 /** Formats a member's assignment, such as "orders 0, 1, 4; payments 2". */
 function assignmentText(partitions: GroupMember['partitions']): string {
-  const byTopic = grouped(partitions, ({ topic }) => topic);
+  const byTopic = groupBy(partitions, ({ topic }) => topic);
   return [...byTopic]
     .map(([topic, own]) => `${topic} ${own.map(({ partition }) => partition).join(', ')}`)
     .join('; ');

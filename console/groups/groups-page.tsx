@@ -1,38 +1,38 @@
 /** The Groups page: all consumer groups with their state and lag. */
-import type { GroupSummary } from '../../src/client/types/types-offsets.js';
+import type { GroupSummary } from '../../src/client/types/offsets.js';
 import { call } from '../api/call.js';
 import { Command } from '../parts/command.js';
-import { Finder, useFound } from '../parts/finder.js';
+import { NameFilter, useFiltered } from '../parts/name-filter.js';
 import { Loaded } from '../parts/notices.js';
 import { type Column, Table } from '../parts/table.js';
 import { usePolled } from '../base/polling.js';
-import { addressOf } from '../base/router.js';
+import { urlOf } from '../base/router.js';
 import { commandLine } from '../base/shell.js';
-import { ago, count } from '../base/words.js';
+import { ago, count } from '../base/format.js';
 
 const COLUMNS: readonly Column<GroupSummary>[] = [
   {
     head: 'Group',
-    by: ({ group }) => group,
-    cell: ({ group }) => <a href={addressOf(['groups', group])}>{group}</a>,
+    sortKey: ({ group }) => group,
+    cell: ({ group }) => <a href={urlOf(['groups', group])}>{group}</a>,
   },
-  { head: 'State', by: ({ state }) => state, cell: ({ state }) => stateText(state) },
+  { head: 'State', sortKey: ({ state }) => state, cell: ({ state }) => stateText(state) },
   {
     head: 'Members',
     kind: 'number',
-    by: ({ memberCount }) => memberCount,
+    sortKey: ({ memberCount }) => memberCount,
     cell: ({ memberCount }) => count(memberCount),
   },
   {
     head: 'Lag (records)',
     kind: 'number',
-    by: ({ lag }) => lag,
+    sortKey: ({ lag }) => lag,
     cell: ({ lag }) => count(lag),
   },
   {
     head: 'Last commit',
     kind: 'number',
-    by: ({ committedAtMs }) => committedAtMs,
+    sortKey: ({ committedAtMs }) => committedAtMs,
     cell: ({ committedAtMs }) => (committedAtMs === 0 ? 'none' : ago(committedAtMs, Date.now())),
   },
 ];
@@ -42,17 +42,17 @@ export function GroupsPage() {
   return (
     <>
       <h1>Consumer groups</h1>
-      <Loaded answer={groups}>{(all) => <GroupTable groups={all} />}</Loaded>
+      <Loaded result={groups}>{(all) => <GroupTable groups={all} />}</Loaded>
       <Command line={commandLine('group', 'list')} />
     </>
   );
 }
 
 function GroupTable({ groups }: { readonly groups: readonly GroupSummary[] }) {
-  const found = useFound(groups, ({ group }) => group);
+  const found = useFiltered(groups, ({ group }) => group);
   return (
     <>
-      {groups.length > 0 && <Finder label="Filter groups" />}
+      {groups.length > 0 && <NameFilter label="Filter groups" />}
       <Table
         label="Consumer groups"
         columns={COLUMNS}

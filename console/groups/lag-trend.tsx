@@ -1,7 +1,7 @@
 /** Chart of a consumer group's lag since the page was opened. */
 import { useEffect, useRef } from 'preact/hooks';
 import type UPlot from 'uplot';
-import { count } from '../base/words.js';
+import { count } from '../base/format.js';
 
 export interface Sample {
   readonly timeMs: number;
@@ -18,18 +18,18 @@ export function LagTrend({ samples }: { readonly samples: readonly Sample[] }) {
   useEffect(() => {
     const element = frame.current;
     if (element === null) return undefined;
-    let isGone = false;
+    let isUnmounted = false;
     const observer = new ResizeObserver(() =>
       plot.current?.setSize({ width: element.clientWidth, height: HEIGHT }),
     );
     // Load the chart library lazily, because only this view uses it.
     void import('./plot.js').then(({ linePlot }) => {
-      if (isGone) return;
+      if (isUnmounted) return;
       plot.current = linePlot(element, HEIGHT, dataOf(latest.current));
       observer.observe(element);
     });
     return () => {
-      isGone = true;
+      isUnmounted = true;
       observer.disconnect();
       plot.current?.destroy();
     };

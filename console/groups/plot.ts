@@ -1,7 +1,7 @@
 /** Creates a time-series line chart that uses the page's theme colours. */
 import UPlot from 'uplot';
 import 'uplot/dist/uPlot.min.css';
-import { clockTime, count } from '../base/words.js';
+import { clockTime, count } from '../base/format.js';
 
 /** Minimum span of the time axis, in seconds. A single data point would otherwise give a span of zero. */
 const RANGE_SECONDS_MIN = 60;

@@ -3,17 +3,17 @@
  * new offsets before committing.
  */
 import { useState } from 'preact/hooks';
-import type { StoredOffset } from '../../src/client/types/types-offsets.js';
+import type { StoredOffset } from '../../src/client/types/offsets.js';
 import type { OffsetPosition } from '../../src/client/types/types.js';
 import { Command } from '../parts/command.js';
-import { Field, into } from '../parts/field.js';
-import { Notice, Refusal } from '../parts/notices.js';
+import { Field, withValue } from '../parts/field.js';
+import { Notice, ErrorNotice } from '../parts/notices.js';
 import { type Column, Table } from '../parts/table.js';
 import { useAction } from '../base/polling.js';
 import { commandLine } from '../base/shell.js';
-import { count, counted, isoTime } from '../base/words.js';
+import { count, pluralize, isoTime } from '../base/format.js';
 import { nameOf } from './group-lag.js';
-import { carryOut, type PlannedOffset, planReset } from './reset.js';
+import { applyReset, type PlannedOffset, planReset } from './reset.js';
 
 interface ResetFormProps {
   readonly group: string;
@@ -23,16 +23,16 @@ interface ResetFormProps {
 }
 
 export function ResetForm({ group, stored, memberCount, onChanged }: ResetFormProps) {
-  const [ticked, setTicked] = useState<readonly string[]>([]);
+  const [selected, setSelected] = useState<readonly string[]>([]);
   const [{ to, time }, setTarget] = useState({ to: 'earliest', time: '' });
   const plan = useAction(() =>
     planReset(
-      stored.filter(({ topic }) => ticked.includes(topic)),
+      stored.filter(({ topic }) => selected.includes(topic)),
       positionOf(to, time),
     ),
   );
   const reset = useAction(async (planned: readonly PlannedOffset[]) => {
-    await carryOut(group, planned);
+    await applyReset(group, planned);
     plan.reset();
     onChanged();
     return planned.length;
@@ -55,11 +55,11 @@ export function ResetForm({ group, stored, memberCount, onChanged }: ResetFormPr
           void plan.run();
         }}
       >
-        <TopicTicks
+        <TopicCheckboxes
           topics={topics}
-          ticked={ticked}
-          onTick={(next) => {
-            setTicked(next);
+          selected={selected}
+          onSelect={(next) => {
+            setSelected(next);
             plan.reset();
           }}
         />
@@ -70,17 +70,17 @@ export function ResetForm({ group, stored, memberCount, onChanged }: ResetFormPr
             plan.reset();
           }}
         />
-        <button disabled={ticked.length === 0 || plan.busy}>Preview changes</button>
+        <button disabled={selected.length === 0 || plan.busy}>Preview changes</button>
       </form>
       {plan.result && (
-        <Plan plan={plan.result} busy={reset.busy} onCarryOut={(planned) => void reset.run(planned)} />
+        <Plan plan={plan.result} busy={reset.busy} onApply={(planned) => void reset.run(planned)} />
       )}
-      {plan.error && <Refusal error={plan.error} />}
-      {reset.error && <Refusal error={reset.error} change />}
+      {plan.error && <ErrorNotice error={plan.error} />}
+      {reset.error && <ErrorNotice error={reset.error} change />}
       {reset.result !== undefined && (
-        <p role="status">Offsets reset for {counted(reset.result, 'partition')}.</p>
+        <p role="status">Offsets reset for {pluralize(reset.result, 'partition')}.</p>
       )}
-      {(ticked.length === 0 ? ['TOPIC'] : ticked).map((topic) => (
+      {(selected.length === 0 ? ['TOPIC'] : selected).map((topic) => (
         <Command
           key={topic}
           line={commandLine('offsets', 'reset', group, '--topic', topic, '--to', target)}
@@ -102,7 +102,7 @@ function Target({ to, time, onChange }: TargetProps) {
       <Field label="Reset to">
         <select
           value={to}
-          onChange={into((next) => {
+          onChange={withValue((next) => {
             onChange({ to: next, time });
           })}
         >
@@ -118,7 +118,7 @@ function Target({ to, time, onChange }: TargetProps) {
             type="datetime-local"
             step={1}
             value={time}
-            onInput={into((next) => {
+            onInput={withValue((next) => {
               onChange({ to, time: next });
             })}
           />
@@ -128,13 +128,13 @@ function Target({ to, time, onChange }: TargetProps) {
   );
 }
 
-interface TopicTicksProps {
+interface TopicCheckboxesProps {
   readonly topics: readonly string[];
-  readonly ticked: readonly string[];
-  readonly onTick: (ticked: readonly string[]) => void;
+  readonly selected: readonly string[];
+  readonly onSelect: (selected: readonly string[]) => void;
 }
 
-function TopicTicks({ topics, ticked, onTick }: TopicTicksProps) {
+function TopicCheckboxes({ topics, selected, onSelect }: TopicCheckboxesProps) {
   return (
     <fieldset>
       <legend>Topics</legend>
@@ -142,10 +142,10 @@ function TopicTicks({ topics, ticked, onTick }: TopicTicksProps) {
         <label key={topic}>
           <input
             type="checkbox"
-            checked={ticked.includes(topic)}
+            checked={selected.includes(topic)}
             onChange={({ currentTarget }) => {
-              const others = ticked.filter((each) => each !== topic);
-              onTick(currentTarget.checked ? [...others, topic] : others);
+              const others = selected.filter((each) => each !== topic);
+              onSelect(currentTarget.checked ? [...others, topic] : others);
             }}
           />
           {topic}
@@ -156,7 +156,7 @@ function TopicTicks({ topics, ticked, onTick }: TopicTicksProps) {
 }
 
 const PLAN_COLUMNS: readonly Column<PlannedOffset>[] = [
-  { head: 'Partition', by: nameOf, cell: ({ topic, partition }) => `${topic} / ${String(partition)}` },
+  { head: 'Partition', sortKey: nameOf, cell: ({ topic, partition }) => `${topic} / ${String(partition)}` },
   { head: 'Current offset', kind: 'number', cell: ({ before }) => count(before) },
   { head: 'New offset', kind: 'number', cell: ({ offset }) => count(offset) },
   { head: 'Effect', kind: 'number', cell: ({ before, offset }) => differenceText(offset - before) },
@@ -165,10 +165,10 @@ const PLAN_COLUMNS: readonly Column<PlannedOffset>[] = [
 interface PlanProps {
   readonly plan: readonly PlannedOffset[];
   readonly busy: boolean;
-  readonly onCarryOut: (plan: readonly PlannedOffset[]) => void;
+  readonly onApply: (plan: readonly PlannedOffset[]) => void;
 }
 
-function Plan({ plan, busy, onCarryOut }: PlanProps) {
+function Plan({ plan, busy, onApply }: PlanProps) {
   return (
     <>
       <Table
@@ -183,10 +183,10 @@ function Plan({ plan, busy, onCarryOut }: PlanProps) {
         class="danger"
         disabled={busy}
         onClick={() => {
-          onCarryOut(plan);
+          onApply(plan);
         }}
       >
-        Reset {counted(plan.length, 'offset')}
+        Reset {pluralize(plan.length, 'offset')}
       </button>
     </>
   );
@@ -195,8 +195,8 @@ function Plan({ plan, busy, onCarryOut }: PlanProps) {
 function differenceText(difference: number): string {
   if (difference === 0) return 'none';
   return difference < 0
-    ? `replays ${counted(-difference, 'record')}`
-    : `skips ${counted(difference, 'record')}`;
+    ? `replays ${pluralize(-difference, 'record')}`
+    : `skips ${pluralize(difference, 'record')}`;
 }
 
 function positionOf(to: string, time: string): OffsetPosition {

@@ -1,16 +1,16 @@
 /** Resets a consumer group's offsets in two steps, plan and apply, so that the user can preview the change. */
-import type { PartitionRef } from '../../src/client/types/types-base.js';
-import type { StoredOffset } from '../../src/client/types/types-offsets.js';
+import type { PartitionRef } from '../../src/client/types/base.js';
+import type { StoredOffset } from '../../src/client/types/offsets.js';
 import type { OffsetPosition } from '../../src/client/types/types.js';
-import { inTurns } from '../../src/base/in-turns.js';
+import { mapInBatches } from '../../src/base/map-in-batches.js';
 import { call, offsetAt } from '../api/call.js';
-import { grouped } from '../base/grouped.js';
+import { groupBy } from '../base/group-by.js';
 
 /** Maximum number of concurrent offset lookups. */
-const ASKED_AT_ONCE = 8;
+const CONCURRENCY = 8;
 
 /** Maximum number of offsets in one commit request. */
-const OFFSETS_A_CALL = 1_000;
+const OFFSETS_PER_COMMIT = 1_000;
 
 export interface PlannedOffset extends PartitionRef {
   readonly before: number;
@@ -20,7 +20,7 @@ export interface PlannedOffset extends PartitionRef {
 }
 
 export function planReset(stored: readonly StoredOffset[], to: OffsetPosition): Promise<PlannedOffset[]> {
-  return inTurns(stored, ASKED_AT_ONCE, async ({ topic, partition, offset: before, generation }) => ({
+  return mapInBatches(stored, CONCURRENCY, async ({ topic, partition, offset: before, generation }) => ({
     topic,
     partition,
     before,
@@ -33,15 +33,15 @@ export function planReset(stored: readonly StoredOffset[], to: OffsetPosition): 
 
 /** Splits a reset plan into commit requests. All offsets in one request have the same generation. */
 export function commitsOf(plan: readonly PlannedOffset[]): PlannedOffset[][] {
-  const byGeneration = grouped(plan, ({ generation }) => generation);
+  const byGeneration = groupBy(plan, ({ generation }) => generation);
   return [...byGeneration.values()].flatMap((same) =>
-    Array.from({ length: Math.ceil(same.length / OFFSETS_A_CALL) }, (_, index) =>
-      same.slice(index * OFFSETS_A_CALL, (index + 1) * OFFSETS_A_CALL),
+    Array.from({ length: Math.ceil(same.length / OFFSETS_PER_COMMIT) }, (_, index) =>
+      same.slice(index * OFFSETS_PER_COMMIT, (index + 1) * OFFSETS_PER_COMMIT),
     ),
   );
 }
 
-export async function carryOut(group: string, plan: readonly PlannedOffset[]): Promise<void> {
+export async function applyReset(group: string, plan: readonly PlannedOffset[]): Promise<void> {
   for (const commit of commitsOf(plan)) {
     const generation = commit[0]?.generation;
     const offsets = commit.map(({ topic, partition, offset }) => ({ topic, partition, offset }));

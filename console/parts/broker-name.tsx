@@ -4,8 +4,8 @@
  * Returns the CSS colour for a broker index. The style sheet defines `--broker-0` to `--broker-6`, because a
  * cluster has at most seven brokers.
  */
-export function brokerColour(place: number): string {
-  return place < 0 ? 'var(--nobody)' : `var(--broker-${String(place % 7)})`;
+export function brokerColour(index: number): string {
+  return index < 0 ? 'var(--nobody)' : `var(--broker-${String(index % 7)})`;
 }
 
 export function BrokerName({ id, brokers }: { readonly id: string; readonly brokers: readonly string[] }) {

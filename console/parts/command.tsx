@@ -10,7 +10,7 @@ export function Command({ line }: { readonly line: string }) {
     <p class="command">
       <span class="soft">CLI command</span>
       <code ref={text}>{line}</code>
-      <CopyButton text={line} shownIn={() => text.current} />
+      <CopyButton text={line} fallbackElement={() => text.current} />
     </p>
   );
 }
@@ -22,36 +22,36 @@ interface CopyButtonProps {
    * Returns the element to select if the Clipboard API is unavailable. Browsers provide the API only over HTTPS and
    * on localhost.
    */
-  readonly shownIn?: () => HTMLElement | null;
+  readonly fallbackElement?: () => HTMLElement | null;
 }
 
-export function CopyButton({ text, label = 'Copy', shownIn }: CopyButtonProps) {
-  const [said, setSaid] = useState<string | undefined>();
+export function CopyButton({ text, label = 'Copy', fallbackElement }: CopyButtonProps) {
+  const [feedback, setFeedback] = useState<string | undefined>();
   useEffect(() => {
-    if (said === undefined) return undefined;
+    if (feedback === undefined) return undefined;
     const timer = setTimeout(() => {
-      setSaid(undefined);
+      setFeedback(undefined);
     }, COPIED_MS);
     return () => {
       clearTimeout(timer);
     };
-  }, [said]);
+  }, [feedback]);
   const copy = async (): Promise<void> => {
     // `navigator.clipboard` is undefined if the page was loaded over plain HTTP from a remote host.
     const clipboard = navigator.clipboard as Clipboard | undefined;
     try {
       if (clipboard === undefined) throw new Error('the Clipboard API is unavailable');
       await clipboard.writeText(text);
-      setSaid('Copied');
+      setFeedback('Copied');
     } catch {
-      const element = shownIn?.();
+      const element = fallbackElement?.();
       if (element) getSelection()?.selectAllChildren(element);
-      setSaid(element ? 'Selected: press Ctrl+C' : 'Clipboard unavailable');
+      setFeedback(element ? 'Selected: press Ctrl+C' : 'Clipboard unavailable');
     }
   };
   return (
     <button type="button" class="plain" onClick={() => void copy()}>
-      <span aria-live="polite">{said ?? label}</span>
+      <span aria-live="polite">{feedback ?? label}</span>
     </button>
   );
 }

@@ -19,9 +19,9 @@ export function Field({ label, hint, wide = false, children }: FieldProps) {
 }
 
 /** Returns an event handler that passes the input's current value to `setValue`. */
-export function into(take: (text: string) => void): (event: Parameters<typeof textOf>[0]) => void {
+export function withValue(setValue: (text: string) => void): (event: Parameters<typeof textOf>[0]) => void {
   return (event) => {
-    take(textOf(event));
+    setValue(textOf(event));
   };
 }
 

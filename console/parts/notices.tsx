@@ -1,21 +1,21 @@
 /** Loading indicators, error messages and notices that all views share. */
 import type { ComponentChildren } from 'preact';
 import type { ApiError } from '../api/call.js';
-import type { Answer } from '../base/polling.js';
+import type { PollResult } from '../base/polling.js';
 
 /** Renders the result of a polled request: a loading indicator, an error, or the data. */
 export function Loaded<T>({
-  answer,
+  result,
   children,
 }: {
-  readonly answer: Answer<T>;
+  readonly result: PollResult<T>;
   readonly children: (data: T) => ComponentChildren;
 }) {
-  const { data, error } = answer;
-  if (data === undefined) return error === undefined ? <Loading /> : <Refusal error={error} />;
+  const { data, error } = result;
+  if (data === undefined) return error === undefined ? <Loading /> : <ErrorNotice error={error} />;
   return (
     <>
-      {error !== undefined && <Refusal error={error} />}
+      {error !== undefined && <ErrorNotice error={error} />}
       {children(data)}
     </>
   );
@@ -41,7 +41,13 @@ const OUTCOMES = {
 } as const;
 
 /** Renders an API error. If `change` is set, the request was a modification and its outcome is also shown. */
-export function Refusal({ error, change = false }: { readonly error: ApiError; readonly change?: boolean }) {
+export function ErrorNotice({
+  error,
+  change = false,
+}: {
+  readonly error: ApiError;
+  readonly change?: boolean;
+}) {
   if (error.reason === 'UNREACHABLE' && !change) return null;
   const forbidden = error.reason === 'PERMISSION_DENIED';
   return (

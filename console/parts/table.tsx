@@ -1,16 +1,16 @@
 /** A sortable table that loads long lists incrementally. On a narrow window, its rows are displayed as cards. */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { count } from '../base/words.js';
+import { count } from '../base/format.js';
 
 /** Number of rows rendered initially and added by each click on "Show more". */
-const ROWS_AT_ONCE = 200;
+const ROWS_PER_PAGE = 200;
 
 export interface Column<Row> {
   readonly head: string;
   readonly cell: (row: Row) => ComponentChildren;
   /** Returns the sort key of a row. If omitted, the column is not sortable. */
-  readonly by?: (row: Row) => string | number;
+  readonly sortKey?: (row: Row) => string | number;
   readonly kind?: 'number' | 'wide' | 'actions';
 }
 
@@ -31,7 +31,7 @@ interface Order {
 
 export function Table<Row>({ label, columns, rows, keyOf, empty }: TableProps<Row>) {
   const [order, setOrder] = useState<Order | undefined>();
-  const [shownMax, setShownMax] = useState(ROWS_AT_ONCE);
+  const [shownMax, setShownMax] = useState(ROWS_PER_PAGE);
   if (rows.length === 0) return <div class="empty">{empty}</div>;
   const shown = sorted(rows, columns, order).slice(0, shownMax);
   // Explicit ARIA roles preserve the table semantics when the style sheet displays the rows as cards.
@@ -64,7 +64,7 @@ export function Table<Row>({ label, columns, rows, keyOf, empty }: TableProps<Ro
             type="button"
             class="plain"
             onClick={() => {
-              setShownMax(shownMax + ROWS_AT_ONCE);
+              setShownMax(shownMax + ROWS_PER_PAGE);
             }}
           >
             Show more
@@ -82,12 +82,12 @@ interface HeadProps<Row> {
   readonly onOrder: (order: Order) => void;
 }
 
-function Head<Row>({ column: { head, by, kind }, index, order, onOrder }: HeadProps<Row>) {
+function Head<Row>({ column: { head, sortKey, kind }, index, order, onOrder }: HeadProps<Row>) {
   const own = order?.column === index ? order : undefined;
   const direction = own?.descending === true ? 'descending' : 'ascending';
   return (
     <th role="columnheader" scope="col" class={kind} aria-sort={own === undefined ? 'none' : direction}>
-      {by === undefined ? (
+      {sortKey === undefined ? (
         head
       ) : (
         <button
@@ -110,11 +110,11 @@ function sorted<Row>(
   columns: readonly Column<Row>[],
   order: Order | undefined,
 ): readonly Row[] {
-  const by = order === undefined ? undefined : columns[order.column]?.by;
-  if (by === undefined) return rows;
+  const sortKey = order === undefined ? undefined : columns[order.column]?.sortKey;
+  if (sortKey === undefined) return rows;
   const sign = order?.descending === true ? -1 : 1;
   return rows.toSorted((one, other) => {
-    const [a, b] = [by(one), by(other)];
+    const [a, b] = [sortKey(one), sortKey(other)];
     return a === b ? 0 : a < b ? -sign : sign;
   });
 }

@@ -1,17 +1,17 @@
 /** Form that selects the records to show: the partition, the start position and the text filters. */
 import { useState } from 'preact/hooks';
 import { Field, textOf } from '../parts/field.js';
-import type { From } from './record-text.js';
+import type { StartPosition } from './record-text.js';
 
 export interface QueryText {
   readonly partition: string;
-  readonly from: From;
+  readonly from: StartPosition;
   readonly at: string;
   readonly key: string;
   readonly text: string;
 }
 
-const POSITIONS: Readonly<Record<From, string>> = {
+const POSITIONS: Readonly<Record<StartPosition, string>> = {
   newest: 'Most recent',
   new: 'Live tail',
   beginning: 'Earliest offset',
@@ -20,14 +20,14 @@ const POSITIONS: Readonly<Record<From, string>> = {
 };
 
 interface QueryFormProps {
-  readonly asked: QueryText;
+  readonly submitted: QueryText;
   readonly partitionCount: number;
   readonly mayReadAll: boolean;
-  readonly onAsk: (query: QueryText) => void;
+  readonly onSearch: (query: QueryText) => void;
 }
 
-export function QueryForm({ asked, partitionCount, mayReadAll, onAsk }: QueryFormProps) {
-  const [query, setQuery] = useState(asked);
+export function QueryForm({ submitted, partitionCount, mayReadAll, onSearch }: QueryFormProps) {
+  const [query, setQuery] = useState(submitted);
   const change = (name: keyof QueryText) => (event: Parameters<typeof textOf>[0]) => {
     setQuery({ ...query, [name]: textOf(event) });
   };
@@ -38,16 +38,16 @@ export function QueryForm({ asked, partitionCount, mayReadAll, onAsk }: QueryFor
       role="search"
       onSubmit={(event) => {
         event.preventDefault();
-        onAsk(query);
+        onSearch(query);
       }}
     >
       <Field label="From">
         <select
           value={from}
           onChange={(event) => {
-            const next = { ...query, from: textOf(event) as From, at: '' };
+            const next = { ...query, from: textOf(event) as StartPosition, at: '' };
             setQuery(next);
-            if (next.from !== 'offset' && next.from !== 'time') onAsk(next);
+            if (next.from !== 'offset' && next.from !== 'time') onSearch(next);
           }}
         >
           {Object.entries(POSITIONS).map(([value, title]) => (

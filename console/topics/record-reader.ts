@@ -4,36 +4,42 @@
  * A search may need to scan many records. It pauses after `SCAN_RECORDS_MAX` records, reports its progress and
  * resumes on request.
  */
-import type { PartitionRef } from '../../src/client/types/types-base.js';
-import { inTurns } from '../../src/base/in-turns.js';
+import type { PartitionRef } from '../../src/client/types/base.js';
+import { mapInBatches } from '../../src/base/map-in-batches.js';
 import { call, fetchRecords, offsetAt } from '../api/call.js';
-import { byTime, type From, isWanted, type Located, type Wanted } from './record-text.js';
+import {
+  byTime,
+  type StartPosition,
+  matchesFilter,
+  type PartitionRecord,
+  type RecordFilter,
+} from './record-text.js';
 
 /** Maximum number of records fetched from one partition in one request. */
 const WINDOW_MAX = 500;
 
 /** Maximum number of partitions fetched concurrently. */
-const ASKED_AT_ONCE = 8;
+const CONCURRENCY = 8;
 
 /** Number of matching records after which a read stops until the user loads more. */
-const FOUND_AT_ONCE = 50;
+const RECORDS_PER_PAGE = 50;
 
 /** Number of scanned records after which a search pauses until the user resumes it. */
-const SEEN_MAX = 20_000;
+const SCAN_RECORDS_MAX = 20_000;
 
 /** Long-poll timeout for fetching new records when tailing a single partition. */
 const FOLLOW_WAIT_MS = 1_000;
 
-export interface Query extends Wanted {
+export interface Query extends RecordFilter {
   readonly topic: string;
   readonly partitions: readonly number[];
-  readonly from: From;
+  readonly from: StartPosition;
   /** Start position: an offset, or a timestamp in milliseconds since the Unix epoch, depending on `from`. */
   readonly at: number;
 }
 
-export interface Found {
-  readonly records: readonly Located[];
+export interface ReadResult {
+  readonly records: readonly PartitionRecord[];
   /** Total number of records scanned so far. */
   readonly seen: number;
   /** Whether all requested partitions have been read completely. */
@@ -41,7 +47,7 @@ export interface Found {
 }
 
 /** The unread offset range of a partition, from `next` (inclusive) to `end` (exclusive). */
-interface Stretch extends PartitionRef {
+interface OffsetRange extends PartitionRef {
   next: number;
   end: number;
 }
@@ -49,8 +55,8 @@ interface Stretch extends PartitionRef {
 export class RecordReader {
   readonly #query: Query;
   readonly #signal: AbortSignal;
-  #stretches: Stretch[] | undefined;
-  #seen = 0;
+  #ranges: OffsetRange[] | undefined;
+  #scanned = 0;
 
   constructor(query: Query, signal: AbortSignal) {
     this.#query = query;
@@ -61,19 +67,23 @@ export class RecordReader {
    * Returns the next page of matching records. `onProgress` receives the number of records scanned so far.
    * @throws ApiError
    */
-  async read(onProgress: (seen: number) => void): Promise<Found> {
-    this.#stretches ??= await this.#begin();
-    const records: Located[] = [];
-    const seenBefore = this.#seen;
-    const windowMax = this.#hasFilter() ? WINDOW_MAX : Math.ceil(FOUND_AT_ONCE / this.#stretches.length);
-    while (records.length < FOUND_AT_ONCE && this.#seen - seenBefore < SEEN_MAX && !this.#isDone()) {
-      const open = this.#stretches.filter(({ next, end }) => next < end);
-      const windows = await inTurns(open, ASKED_AT_ONCE, (stretch) => this.#window(stretch, windowMax));
+  async read(onProgress: (seen: number) => void): Promise<ReadResult> {
+    this.#ranges ??= await this.#resolveRanges();
+    const records: PartitionRecord[] = [];
+    const scannedBefore = this.#scanned;
+    const windowMax = this.#hasFilter() ? WINDOW_MAX : Math.ceil(RECORDS_PER_PAGE / this.#ranges.length);
+    while (
+      records.length < RECORDS_PER_PAGE &&
+      this.#scanned - scannedBefore < SCAN_RECORDS_MAX &&
+      !this.#isDone()
+    ) {
+      const open = this.#ranges.filter(({ next, end }) => next < end);
+      const windows = await mapInBatches(open, CONCURRENCY, (range) => this.#readWindow(range, windowMax));
       this.#signal.throwIfAborted();
       records.push(...windows.flat());
-      onProgress(this.#seen);
+      onProgress(this.#scanned);
     }
-    return { records: this.#inOrder(records), seen: this.#seen, isDone: this.#isDone() };
+    return { records: this.#inOrder(records), seen: this.#scanned, isDone: this.#isDone() };
   }
 
   /**
@@ -81,12 +91,12 @@ export class RecordReader {
    * partition.
    * @throws ApiError
    */
-  async follow(): Promise<Located[]> {
-    this.#stretches ??= await this.#begin();
-    const maxWaitMs = this.#stretches.length === 1 ? FOLLOW_WAIT_MS : 0;
-    const found = await inTurns(this.#stretches, ASKED_AT_ONCE, async (stretch) => {
-      const { records, nextOffset } = await this.#fetch(stretch, stretch.next, WINDOW_MAX, maxWaitMs);
-      stretch.next = nextOffset;
+  async follow(): Promise<PartitionRecord[]> {
+    this.#ranges ??= await this.#resolveRanges();
+    const maxWaitMs = this.#ranges.length === 1 ? FOLLOW_WAIT_MS : 0;
+    const found = await mapInBatches(this.#ranges, CONCURRENCY, async (range) => {
+      const { records, nextOffset } = await this.#fetch(range, range.next, WINDOW_MAX, maxWaitMs);
+      range.next = nextOffset;
       return records;
     });
     return this.#inOrder(found.flat());
@@ -96,10 +106,10 @@ export class RecordReader {
    * Resolves the offset range of each partition, using one `describeLogs` request. A partition that is missing from
    * the response has no leader; it is queried individually so that its error is reported.
    */
-  async #begin(): Promise<Stretch[]> {
+  async #resolveRanges(): Promise<OffsetRange[]> {
     const { topic, partitions } = this.#query;
     const logs = new Map((await call('describeLogs', topic)).map((log) => [log.partition, log]));
-    return inTurns(partitions, ASKED_AT_ONCE, async (partition) => {
+    return mapInBatches(partitions, CONCURRENCY, async (partition) => {
       const ref = { topic, partition };
       const end = logs.get(partition)?.highWatermark ?? (await offsetAt(ref, 'latest'));
       return { ...ref, next: await this.#startOf(ref, logs.get(partition)?.logStartOffset, end), end };
@@ -118,30 +128,30 @@ export class RecordReader {
    * Reads the next window of an offset range. The window is taken from the end of the range if the query reads the
    * newest records first.
    */
-  async #window(stretch: Stretch, countMax: number): Promise<Located[]> {
+  async #readWindow(range: OffsetRange, countMax: number): Promise<PartitionRecord[]> {
     if (this.#query.from !== 'newest') {
-      const { records, nextOffset } = await this.#fetch(stretch, stretch.next, countMax);
-      stretch.next = Math.max(nextOffset, stretch.next + 1);
+      const { records, nextOffset } = await this.#fetch(range, range.next, countMax);
+      range.next = Math.max(nextOffset, range.next + 1);
       return records;
     }
-    const { end } = stretch;
-    const start = Math.max(stretch.next, end - countMax);
-    const found: Located[] = [];
+    const { end } = range;
+    const start = Math.max(range.next, end - countMax);
+    const found: PartitionRecord[] = [];
     // A window of large records may take several fetch requests.
     for (let offset = start; offset < end;) {
-      const { records, nextOffset } = await this.#fetch(stretch, offset, end - offset);
+      const { records, nextOffset } = await this.#fetch(range, offset, end - offset);
       found.push(...records.filter(({ record }) => record.offset < end));
       offset = Math.max(nextOffset, offset + 1);
     }
-    stretch.end = start;
+    range.end = start;
     return found;
   }
 
   async #fetch({ topic, partition }: PartitionRef, offset: number, maxRecords: number, maxWaitMs = 0) {
     const fetched = await fetchRecords({ topic, partition }, offset, { maxRecords, maxWaitMs }, this.#signal);
-    this.#seen += fetched.records.length;
-    const wanted = fetched.records.filter((record) => isWanted(record, this.#query));
-    const records = wanted.map((record) => ({ topic, partition, record }));
+    this.#scanned += fetched.records.length;
+    const matching = fetched.records.filter((record) => matchesFilter(record, this.#query));
+    const records = matching.map((record) => ({ topic, partition, record }));
     return { records, nextOffset: fetched.nextOffset };
   }
 
@@ -150,10 +160,10 @@ export class RecordReader {
   }
 
   #isDone(): boolean {
-    return this.#stretches?.every(({ next, end }) => next >= end) ?? false;
+    return this.#ranges?.every(({ next, end }) => next >= end) ?? false;
   }
 
-  #inOrder(records: readonly Located[]): Located[] {
+  #inOrder(records: readonly PartitionRecord[]): PartitionRecord[] {
     const ascending = byTime(records);
     const { from } = this.#query;
     return from === 'newest' || from === 'new' ? ascending.reverse() : ascending;

@@ -1,26 +1,26 @@
 /** Formats and filters records, and builds the CLI commands that fetch and resend them. */
 import type { Bytes, FetchedRecord } from '../api/call.js';
 import { commandLine, printfFormat } from '../base/shell.js';
-import { isoTime } from '../base/words.js';
+import { isoTime } from '../base/format.js';
 
 /**
  * Substring filters for records. An empty string matches every record. The values are literal text and are never
  * interpreted as patterns or code.
  */
-export interface Wanted {
+export interface RecordFilter {
   /** Text that the key must contain. */
   readonly key: string;
   /** Text that the value or a header value must contain. */
   readonly text: string;
 }
 
-export function isWanted({ key, value, headers }: FetchedRecord, wanted: Wanted): boolean {
-  if (!holds(key, wanted.key)) return false;
-  return holds(value, wanted.text) || headers.some((header) => holds(header.value, wanted.text));
+export function matchesFilter({ key, value, headers }: FetchedRecord, filter: RecordFilter): boolean {
+  if (!contains(key, filter.key)) return false;
+  return contains(value, filter.text) || headers.some((header) => contains(header.value, filter.text));
 }
 
-function holds(bytes: Bytes | null | undefined, wanted: string): boolean {
-  return wanted === '' || textOfBytes(bytes).toLowerCase().includes(wanted.toLowerCase());
+function contains(bytes: Bytes | null | undefined, filter: string): boolean {
+  return filter === '' || textOfBytes(bytes).toLowerCase().includes(filter.toLowerCase());
 }
 
 /** Returns the text of UTF-8 data, the hexadecimal digits of binary data, or an empty string for null. */
@@ -39,12 +39,12 @@ export function isText({ key, value, headers }: FetchedRecord): boolean {
 }
 
 /** Pretty-prints a JSON object or array. Any other text is returned unchanged. */
-export function laidOut(text: string): string {
+export function prettyPrint(text: string): string {
   if (!/^\s*[[{]/.test(text)) return text;
   try {
-    const laid = JSON.stringify(JSON.parse(text), undefined, 2);
+    const formatted = JSON.stringify(JSON.parse(text), undefined, 2);
     // Keep the original text if parsing changed it, as happens with integers above 2^53 and with duplicate keys.
-    return sameCharacters(text, laid) ? laid : text;
+    return sameCharacters(text, formatted) ? formatted : text;
   } catch {
     return text;
   }
@@ -54,7 +54,7 @@ function sameCharacters(one: string, other: string): boolean {
   return one.replaceAll(/\s/g, '') === other.replaceAll(/\s/g, '');
 }
 
-export interface Located {
+export interface PartitionRecord {
   readonly topic: string;
   readonly partition: number;
   readonly record: FetchedRecord;
@@ -64,7 +64,7 @@ export interface Located {
  * Sorts records by timestamp, oldest first. Records of one partition stay in offset order even if their timestamps
  * are out of order.
  */
-export function byTime(records: readonly Located[]): Located[] {
+export function byTime(records: readonly PartitionRecord[]): PartitionRecord[] {
   const latest = new Map<number, number>();
   return records
     .toSorted((one, other) => one.partition - other.partition || one.record.offset - other.record.offset)
@@ -78,19 +78,22 @@ export function byTime(records: readonly Located[]): Located[] {
 }
 
 /** Returns the CLI command that fetches exactly this record. */
-export function readCommand({ topic, partition, record }: Located): string {
+export function readCommand({ topic, partition, record }: PartitionRecord): string {
   return commandLine('fetch', topic, partition, '--offset', record.offset, '--count', 1);
 }
 
 /** Candidate delimiters between key and value. The first one that does not occur in the key is used. */
 const DELIMITERS = ['\t', '|', '\u{1f}'] as const;
-const NAMES: Readonly<Record<string, string>> = { '\t': String.raw`\t`, '\u{1f}': String.raw`\x1f` };
+const DELIMITER_ESCAPES: Readonly<Record<string, string>> = {
+  '\t': String.raw`\t`,
+  '\u{1f}': String.raw`\x1f`,
+};
 
 /**
  * Returns the CLI command that produces a copy of the record, or undefined if the line-based input of `bellwether
  * produce` cannot represent the record.
  */
-export function sendCommand({ topic, partition, record }: Located): string | undefined {
+export function sendCommand({ topic, partition, record }: PartitionRecord): string | undefined {
   const { key, value, headers } = record;
   const [keyText, valueText] = [lineText(key), lineText(value)];
   const flags: string[] = ['--partition', String(partition)];
@@ -108,7 +111,7 @@ export function sendCommand({ topic, partition, record }: Located): string | und
   }
   const delimiter = DELIMITERS.find((each) => !keyText.includes(each));
   if (delimiter === undefined) return undefined;
-  if (hasKey) flags.push('--key-delimiter', NAMES[delimiter] ?? delimiter);
+  if (hasKey) flags.push('--key-delimiter', DELIMITER_ESCAPES[delimiter] ?? delimiter);
   const line = hasKey ? `${keyText}${delimiter}${valueText}` : valueText;
   // `bellwether produce` strips a leading byte order mark, so the copy would differ.
   if (line.startsWith('\u{feff}')) return undefined;
@@ -125,10 +128,10 @@ function lineText(bytes: Bytes | null | undefined): string | undefined {
 }
 
 /** Start position of the record browser. */
-export type From = 'newest' | 'new' | 'beginning' | 'offset' | 'time';
+export type StartPosition = 'newest' | 'new' | 'beginning' | 'offset' | 'time';
 
 /** Returns the `bellwether consume` command that reads the same records as the view, without its text filters. */
-export function viewCommand(topic: string, partition: string, from: From, at: string): string {
+export function viewCommand(topic: string, partition: string, from: StartPosition, at: string): string {
   const offset = { newest: '-50', new: 'end', beginning: 'beginning', offset: at, time: `@${isoTime(at)}` }[
     from
   ];

@@ -3,19 +3,26 @@ import { useState } from 'preact/hooks';
 import type { Bytes } from '../api/call.js';
 import { CopyButton } from '../parts/command.js';
 import { useSession } from '../base/session.js';
-import { visibleLine } from '../base/visible-text.js';
-import { count, dateTime, size } from '../base/words.js';
-import { isText, laidOut, type Located, readCommand, sendCommand, textOfBytes } from './record-text.js';
+import { escapeToOneLine } from '../base/visible-text.js';
+import { count, dateTime, size } from '../base/format.js';
+import {
+  isText,
+  prettyPrint,
+  type PartitionRecord,
+  readCommand,
+  sendCommand,
+  textOfBytes,
+} from './record-text.js';
 
 /** Maximum number of characters of a key or value on the summary line. */
 const PREVIEW_MAX = 300;
 
 interface RecordViewProps {
-  readonly located: Located;
-  readonly onSendAgain: (record: Located) => void;
+  readonly located: PartitionRecord;
+  readonly onResend: (record: PartitionRecord) => void;
 }
 
-export function RecordView({ located, onSendAgain }: RecordViewProps) {
+export function RecordView({ located, onResend }: RecordViewProps) {
   const { partition, record } = located;
   const [isOpen, setIsOpen] = useState(false);
   return (
@@ -37,7 +44,7 @@ export function RecordView({ located, onSendAgain }: RecordViewProps) {
             <Preview bytes={record.value} />
           </span>
         </summary>
-        {isOpen && <OpenRecord {...{ located, onSendAgain }} />}
+        {isOpen && <RecordDetails {...{ located, onResend }} />}
       </details>
     </li>
   );
@@ -47,13 +54,13 @@ function Preview({ bytes }: { readonly bytes: Bytes | null | undefined }) {
   if (bytes === null || bytes === undefined) return <em class="soft">null</em>;
   const text = textOfBytes(bytes);
   if (text === '') return <em class="soft">empty</em>;
-  return <bdi class={'hex' in bytes ? 'hex' : undefined}>{visibleLine(text.slice(0, PREVIEW_MAX))}</bdi>;
+  return <bdi class={'hex' in bytes ? 'hex' : undefined}>{escapeToOneLine(text.slice(0, PREVIEW_MAX))}</bdi>;
 }
 
-function OpenRecord({ located, onSendAgain }: RecordViewProps) {
+function RecordDetails({ located, onResend }: RecordViewProps) {
   const { mayManage } = useSession();
   const { topic, partition, record } = located;
-  const again = sendCommand(located);
+  const produceCommand = sendCommand(located);
   const download = new URLSearchParams({
     topic,
     partition: String(partition),
@@ -70,13 +77,13 @@ function OpenRecord({ located, onSendAgain }: RecordViewProps) {
       </dl>
       <p class="buttons">
         <CopyButton label="Copy fetch command" text={readCommand(located)} />
-        {again !== undefined && <CopyButton label="Copy produce command" text={again} />}
+        {produceCommand !== undefined && <CopyButton label="Copy produce command" text={produceCommand} />}
         {mayManage && isText(record) && (
           <button
             type="button"
             class="plain"
             onClick={() => {
-              onSendAgain(located);
+              onResend(located);
             }}
           >
             Edit and resend
@@ -95,19 +102,19 @@ function Part({ name, bytes }: { readonly name: string; readonly bytes: Bytes | 
     <div>
       <dt>{name}</dt>
       <dd>
-        <Whole bytes={bytes} />
+        <FullContent bytes={bytes} />
       </dd>
     </div>
   );
 }
 
-function Whole({ bytes }: { readonly bytes: Bytes | null | undefined }) {
+function FullContent({ bytes }: { readonly bytes: Bytes | null | undefined }) {
   if (bytes === null || bytes === undefined) return <em class="soft">null</em>;
   const text = textOfBytes(bytes);
   if (text === '') return <em class="soft">empty</em>;
   return (
     <>
-      <pre class={'hex' in bytes ? 'hex' : undefined}>{laidOut(text)}</pre>
+      <pre class={'hex' in bytes ? 'hex' : undefined}>{prettyPrint(text)}</pre>
       {bytes.bytes !== undefined && (
         <p class="soft">Truncated from {size(bytes.bytes)}. Download the value to see it in full.</p>
       )}

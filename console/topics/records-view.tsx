@@ -1,14 +1,14 @@
 /** The record browser of a topic. It supports paging, live tailing, and searching by key, timestamp and text. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import type { TopicDescription } from '../../src/client/types/types-topic-config.js';
+import type { TopicDescription } from '../../src/client/types/topic-config.js';
 import { ApiError } from '../api/call.js';
 import { Command } from '../parts/command.js';
-import { Loading, Refusal } from '../parts/notices.js';
-import { addressOf, goTo, usePlace } from '../base/router.js';
-import { count, counted } from '../base/words.js';
+import { Loading, ErrorNotice } from '../parts/notices.js';
+import { urlOf, navigate, useRoute } from '../base/router.js';
+import { count, pluralize } from '../base/format.js';
 import { QueryForm, type QueryText } from './query-form.js';
 import { type Query, RecordReader } from './record-reader.js';
-import { type From, type Located, viewCommand } from './record-text.js';
+import { type StartPosition, type PartitionRecord, viewCommand } from './record-text.js';
 import { RecordView } from './record-view.js';
 import { SendForm } from './send-form.js';
 
@@ -19,41 +19,41 @@ const PARTITIONS_MAX = 64;
 const FOLLOWED_MAX = 500;
 
 /** Delay between polls during a live tail. */
-const FOLLOW_EVERY_MS = 500;
+const FOLLOW_INTERVAL_MS = 500;
 
 export function RecordsView({ topic: { topic, partitions } }: { readonly topic: TopicDescription }) {
-  const { path, query } = usePlace();
+  const { path, query } = useRoute();
   const mayReadAll = partitions.length <= PARTITIONS_MAX;
-  const asked: QueryText = {
+  const submitted: QueryText = {
     partition: query['partition'] ?? (mayReadAll ? '' : '0'),
-    from: (query['from'] ?? 'newest') as From,
+    from: (query['from'] ?? 'newest') as StartPosition,
     at: query['at'] ?? '',
     key: query['key'] ?? '',
     text: query['text'] ?? '',
   };
-  const [again, setAgain] = useState<Located | undefined>();
+  const [resent, setResent] = useState<PartitionRecord | undefined>();
   return (
     <>
       <QueryForm
-        key={JSON.stringify(asked)}
-        {...{ asked, mayReadAll }}
+        key={JSON.stringify(submitted)}
+        {...{ submitted, mayReadAll }}
         partitionCount={partitions.length}
-        onAsk={(next) => {
-          goTo(addressOf(path, { ...next }));
+        onSearch={(next) => {
+          navigate(urlOf(path, { ...next }));
         }}
       />
       <SendForm
-        key={again && `${String(again.partition)}/${String(again.record.offset)}`}
+        key={resent && `${String(resent.partition)}/${String(resent.record.offset)}`}
         topic={topic}
         partitionCount={partitions.length}
-        like={again}
+        template={resent}
       />
       <Records
-        key={JSON.stringify([topic, asked])}
-        query={queryOf(topic, partitions.length, asked)}
-        onSendAgain={setAgain}
+        key={JSON.stringify([topic, submitted])}
+        query={queryOf(topic, partitions.length, submitted)}
+        onResend={setResent}
       />
-      <Command line={viewCommand(topic, asked.partition, asked.from, asked.at)} />
+      <Command line={viewCommand(topic, submitted.partition, submitted.from, submitted.at)} />
     </>
   );
 }
@@ -69,28 +69,28 @@ function queryOf(
   return { topic, partitions, from, at: Number.isFinite(position) ? position : 0, key, text };
 }
 
-interface Shown {
-  readonly records: readonly Located[];
+interface RecordsState {
+  readonly records: readonly PartitionRecord[];
   readonly seen: number;
   readonly isDone: boolean;
   readonly isReading: boolean;
   readonly error?: ApiError | undefined;
 }
 
-const NOTHING: Shown = { records: [], seen: 0, isDone: false, isReading: true };
+const INITIAL_STATE: RecordsState = { records: [], seen: 0, isDone: false, isReading: true };
 
 interface RecordsProps {
   readonly query: Query;
-  readonly onSendAgain: (record: Located) => void;
+  readonly onResend: (record: PartitionRecord) => void;
 }
 
-function Records({ query, onSendAgain }: RecordsProps) {
-  const { shown, readOn } = useRecords(query);
+function Records({ query, onResend }: RecordsProps) {
+  const { shown, loadMore } = useRecords(query);
   const { records, seen, isDone, isReading, error } = shown;
   const isFollowing = query.from === 'new';
   return (
     <section aria-label="Records" aria-busy={isReading}>
-      {error !== undefined && <Refusal error={error} />}
+      {error !== undefined && <ErrorNotice error={error} />}
       {isFollowing && <p class="following">Waiting for new records. The newest are shown first.</p>}
       {records.length > 0 && (
         <p class="record-heads" aria-hidden="true">
@@ -105,17 +105,17 @@ function Records({ query, onSendAgain }: RecordsProps) {
           <RecordView
             key={`${String(located.partition)}/${String(located.record.offset)}`}
             located={located}
-            onSendAgain={onSendAgain}
+            onResend={onResend}
           />
         ))}
       </ol>
       {isReading && !isFollowing && <Loading />}
       {!isFollowing && error === undefined && (
         <p class="cut">
-          {isReading && seen > 0 && `Scanned ${counted(seen, 'record')} so far.`}
+          {isReading && seen > 0 && `Scanned ${pluralize(seen, 'record')} so far.`}
           {!isReading && summaryOf(records.length, seen, isDone)}{' '}
           {!isReading && !isDone && (
-            <button type="button" class="plain" onClick={readOn}>
+            <button type="button" class="plain" onClick={loadMore}>
               Load more
             </button>
           )}
@@ -127,25 +127,25 @@ function Records({ query, onSendAgain }: RecordsProps) {
 
 function summaryOf(found: number, seen: number, isDone: boolean): string {
   if (seen === 0) return 'No records found.';
-  const looked =
-    found === seen ? counted(found, 'record') : `${count(found)} of ${counted(seen, 'record')} matched`;
-  return isDone ? `${looked}. No more records.` : `${looked} so far.`;
+  const summary =
+    found === seen ? pluralize(found, 'record') : `${count(found)} of ${pluralize(seen, 'record')} matched`;
+  return isDone ? `${summary}. No more records.` : `${summary} so far.`;
 }
 
 /** Reads the records that match `query`, and aborts the read when the component unmounts. */
-function useRecords(query: Query): { readonly shown: Shown; readonly readOn: () => void } {
-  const [shown, setShown] = useState(NOTHING);
+function useRecords(query: Query): { readonly shown: RecordsState; readonly loadMore: () => void } {
+  const [shown, setShown] = useState(INITIAL_STATE);
   const reading = useMemo(() => {
     const abort = new AbortController();
     return { abort, reader: new RecordReader(query, abort.signal) };
   }, []);
-  const update = (part: Partial<Shown>): void => {
+  const update = (part: Partial<RecordsState>): void => {
     if (!reading.abort.signal.aborted) setShown((before) => ({ ...before, ...part }));
   };
   const fail = (error: unknown): void => {
     update({ isReading: false, error: error instanceof ApiError ? error : undefined });
   };
-  const readOn = (): void => {
+  const loadMore = (): void => {
     update({ isReading: true, error: undefined });
     reading.reader
       .read((seen) => {
@@ -166,16 +166,16 @@ function useRecords(query: Query): { readonly shown: Shown; readonly readOn: () 
         }));
       }
       await new Promise((resolve) => {
-        setTimeout(resolve, FOLLOW_EVERY_MS);
+        setTimeout(resolve, FOLLOW_INTERVAL_MS);
       });
     }
   };
   useEffect(() => {
     if (query.from === 'new') follow().catch(fail);
-    else readOn();
+    else loadMore();
     return () => {
       reading.abort.abort();
     };
   }, []);
-  return { shown, readOn };
+  return { shown, loadMore };
 }

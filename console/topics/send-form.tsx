@@ -5,27 +5,27 @@
 import { useState } from 'preact/hooks';
 import { partitionForKey } from '../../src/records/murmur2.js';
 import { type Bytes, produceRecord } from '../api/call.js';
-import { Field, into } from '../parts/field.js';
-import { Refusal } from '../parts/notices.js';
+import { Field, withValue } from '../parts/field.js';
+import { ErrorNotice } from '../parts/notices.js';
 import { useAction } from '../base/polling.js';
-import { addressOf } from '../base/router.js';
+import { urlOf } from '../base/router.js';
 import { useSession } from '../base/session.js';
-import { count } from '../base/words.js';
+import { count } from '../base/format.js';
 import { headersOf, headersText } from './header-lines.js';
-import type { Located } from './record-text.js';
+import type { PartitionRecord } from './record-text.js';
 
 interface SendFormProps {
   readonly topic: string;
   readonly partitionCount: number;
   /** Record whose key, value and headers prefill the form. */
-  readonly like: Located | undefined;
+  readonly template: PartitionRecord | undefined;
 }
 
-export function SendForm({ topic, partitionCount, like }: SendFormProps) {
+export function SendForm({ topic, partitionCount, template }: SendFormProps) {
   const { mayManage } = useSession();
-  const [key, setKey] = useState(asText(like?.record.key));
-  const [value, setValue] = useState(asText(like?.record.value));
-  const [headers, setHeaders] = useState(headersText(like?.record.headers ?? []));
+  const [key, setKey] = useState(asText(template?.record.key));
+  const [value, setValue] = useState(asText(template?.record.value));
+  const [headers, setHeaders] = useState(headersText(template?.record.headers ?? []));
   const [partition, setPartition] = useState('');
   const send = useAction(async () => {
     const bytes = key === '' ? null : { text: key };
@@ -37,7 +37,7 @@ export function SendForm({ topic, partitionCount, like }: SendFormProps) {
   });
   if (!mayManage) return null;
   return (
-    <details class="form" open={like !== undefined}>
+    <details class="form" open={template !== undefined}>
       <summary>Produce a record</summary>
       <form
         onSubmit={(event) => {
@@ -46,7 +46,7 @@ export function SendForm({ topic, partitionCount, like }: SendFormProps) {
         }}
       >
         <Field label="Key" hint="Leave empty for a null key">
-          <input value={key} onInput={into(setKey)} />
+          <input value={key} onInput={withValue(setKey)} />
         </Field>
         <Field label="Partition" hint="Leave empty to partition by key">
           <input
@@ -54,25 +54,25 @@ export function SendForm({ topic, partitionCount, like }: SendFormProps) {
             min={0}
             max={partitionCount - 1}
             value={partition}
-            onInput={into(setPartition)}
+            onInput={withValue(setPartition)}
           />
         </Field>
         <Field label="Value" wide>
-          <textarea rows={5} value={value} onInput={into(setValue)} />
+          <textarea rows={5} value={value} onInput={withValue(setValue)} />
         </Field>
         <Field label="Headers" hint="One NAME=VALUE pair per line" wide>
-          <textarea rows={2} value={headers} onInput={into(setHeaders)} />
+          <textarea rows={2} value={headers} onInput={withValue(setHeaders)} />
         </Field>
         <button class="main" disabled={send.busy}>
           Produce
         </button>
       </form>
-      {send.error && <Refusal error={send.error} change />}
+      {send.error && <ErrorNotice error={send.error} change />}
       {send.result && (
         <p role="status">
           Appended to{' '}
           <a
-            href={addressOf(['topics', topic, 'records'], {
+            href={urlOf(['topics', topic, 'records'], {
               partition: String(send.result.partition),
               from: 'offset',
               at: String(send.result.baseOffset),

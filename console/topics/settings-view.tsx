@@ -5,17 +5,17 @@ import {
   type TopicConfigEntry,
   type TopicConfigName,
   type TopicDescription,
-} from '../../src/client/types/types-topic-config.js';
+} from '../../src/client/types/topic-config.js';
 import { call } from '../api/call.js';
 import { Command } from '../parts/command.js';
-import { Field, into } from '../parts/field.js';
-import { Refusal } from '../parts/notices.js';
+import { Field, withValue } from '../parts/field.js';
+import { ErrorNotice } from '../parts/notices.js';
 import { type Column, Table } from '../parts/table.js';
 import { useAction } from '../base/polling.js';
-import { addressOf, goTo } from '../base/router.js';
+import { urlOf, navigate } from '../base/router.js';
 import { useSession } from '../base/session.js';
 import { commandLine } from '../base/shell.js';
-import { count, duration, size } from '../base/words.js';
+import { count, duration, size } from '../base/format.js';
 
 interface SettingsViewProps {
   readonly topic: TopicDescription;
@@ -36,7 +36,7 @@ export function SettingsView({ topic: { topic, config }, onChanged }: SettingsVi
       head: 'Actions',
       kind: 'actions',
       cell: (entry) => (
-        <Change
+        <ConfigEditor
           {...{ topic, entry }}
           isOpen={edited === entry.name}
           onOpen={(isOpen) => {
@@ -76,7 +76,7 @@ function valueText({ name, value, unit }: TopicConfigEntry): string {
   return unit === 'ms' ? duration(value) : count(value);
 }
 
-interface ChangeProps {
+interface ConfigEditorProps {
   readonly topic: string;
   readonly entry: TopicConfigEntry;
   readonly isOpen: boolean;
@@ -84,7 +84,13 @@ interface ChangeProps {
   readonly onChanged: () => void;
 }
 
-function Change({ topic, entry: { name, value, source, unit }, isOpen, onOpen, onChanged }: ChangeProps) {
+function ConfigEditor({
+  topic,
+  entry: { name, value, source, unit },
+  isOpen,
+  onOpen,
+  onChanged,
+}: ConfigEditorProps) {
   const [text, setText] = useState('');
   const alter = useAction(async (change: Parameters<typeof alterTopic>[1]) => {
     await alterTopic(topic, change);
@@ -115,7 +121,7 @@ function Change({ topic, entry: { name, value, source, unit }, isOpen, onOpen, o
       }}
     >
       <Field label={unit === '' ? 'New value' : `New value in ${unit}`}>
-        <input required type="number" value={text} onInput={into(setText)} />
+        <input required type="number" value={text} onInput={withValue(setText)} />
       </Field>
       <button class="main" disabled={alter.busy}>
         Save
@@ -134,7 +140,7 @@ function Change({ topic, entry: { name, value, source, unit }, isOpen, onOpen, o
       >
         Cancel
       </button>
-      {alter.error && <Refusal error={alter.error} change />}
+      {alter.error && <ErrorNotice error={alter.error} change />}
       <Command line={commandLine('topic', 'alter', topic, '--config', `${name}=${text}`)} />
     </form>
   );
@@ -161,7 +167,7 @@ function DeleteTopic({ topic }: { readonly topic: string }) {
   const [typed, setTyped] = useState('');
   const remove = useAction(async () => {
     await call('deleteTopic', topic);
-    goTo(addressOf(['topics']));
+    navigate(urlOf(['topics']));
   });
   return (
     <details class="form">
@@ -176,13 +182,13 @@ function DeleteTopic({ topic }: { readonly topic: string }) {
           label={`Type “${topic}” to confirm`}
           hint="All records in the topic will be deleted. This cannot be undone."
         >
-          <input autocomplete="off" value={typed} onInput={into(setTyped)} />
+          <input autocomplete="off" value={typed} onInput={withValue(setTyped)} />
         </Field>
         <button class="danger" disabled={typed !== topic || remove.busy}>
           Delete permanently
         </button>
       </form>
-      {remove.error && <Refusal error={remove.error} change />}
+      {remove.error && <ErrorNotice error={remove.error} change />}
       <Command line={commandLine('topic', 'delete', topic)} />
     </details>
   );

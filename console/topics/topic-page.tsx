@@ -1,7 +1,7 @@
 /** The page of one topic, with tabs for its partitions, records and settings. */
-import type { PartitionInfo } from '../../src/client/types/types-base.js';
-import type { LogSummary } from '../../src/client/types/types-cluster.js';
-import type { TopicDescription } from '../../src/client/types/types-topic-config.js';
+import type { PartitionInfo } from '../../src/client/types/base.js';
+import type { LogSummary } from '../../src/client/types/cluster.js';
+import type { TopicDescription } from '../../src/client/types/topic-config.js';
 import { call } from '../api/call.js';
 import { useLive } from '../base/live.js';
 import { BrokerName } from '../parts/broker-name.js';
@@ -10,9 +10,9 @@ import { Loaded } from '../parts/notices.js';
 import { type Column, Table } from '../parts/table.js';
 import { Tabs } from '../parts/tabs.js';
 import { usePolled } from '../base/polling.js';
-import { addressOf } from '../base/router.js';
+import { urlOf } from '../base/router.js';
 import { commandLine } from '../base/shell.js';
-import { count, counted, size } from '../base/words.js';
+import { count, pluralize, size } from '../base/format.js';
 import { RecordsView } from './records-view.js';
 import { SettingsView } from './settings-view.js';
 
@@ -29,18 +29,18 @@ export function TopicPage({
   return (
     <>
       <p class="path">
-        <a href={addressOf(['topics'])}>Topics</a>
+        <a href={urlOf(['topics'])}>Topics</a>
       </p>
       <h1>{topic}</h1>
       <Tabs
         label={`Views of ${topic}`}
         tabs={Object.entries(VIEWS).map(([name, title]) => ({
           title,
-          address: addressOf(['topics', topic, ...(name === '' ? [] : [name])]),
+          address: urlOf(['topics', topic, ...(name === '' ? [] : [name])]),
           isCurrent: name === view,
         }))}
       />
-      <Loaded answer={description}>
+      <Loaded result={description}>
         {(described) => {
           if (view === 'records') return <RecordsView key={topic} topic={described} />;
           if (view === 'settings') return <SettingsView topic={described} onChanged={description.refresh} />;
@@ -65,10 +65,10 @@ function PartitionsView({ topic: { topic, partitions } }: { readonly topic: Topi
   return (
     <>
       <p class="soft">
-        {counted(partitions.length, 'partition')}
+        {pluralize(partitions.length, 'partition')}
         {records !== undefined &&
           bytes !== undefined &&
-          `, ${counted(records, 'record')}, ${size(bytes)} before replication`}
+          `, ${pluralize(records, 'record')}, ${size(bytes)} before replication`}
       </p>
       <Table
         label={`Partitions of ${topic}`}
@@ -86,12 +86,12 @@ function partitionColumns(topic: string, brokers: readonly string[]): readonly C
   return [
     {
       head: 'Partition',
-      by: ({ partition }) => partition,
+      sortKey: ({ partition }) => partition,
       cell: ({ partition }) => partition,
     },
     {
       head: 'Leader',
-      by: ({ leader }) => leader ?? '',
+      sortKey: ({ leader }) => leader ?? '',
       cell: ({ leader }) =>
         leader === undefined ? (
           <strong class="bad">none</strong>
@@ -103,7 +103,7 @@ function partitionColumns(topic: string, brokers: readonly string[]): readonly C
     {
       head: 'Records',
       kind: 'number',
-      by: ({ log }) => (log === undefined ? -1 : log.highWatermark - log.logStartOffset),
+      sortKey: ({ log }) => (log === undefined ? -1 : log.highWatermark - log.logStartOffset),
       cell: ({ log }) => (log === undefined ? '–' : count(log.highWatermark - log.logStartOffset)),
     },
     {
@@ -115,7 +115,7 @@ function partitionColumns(topic: string, brokers: readonly string[]): readonly C
     {
       head: 'Size',
       kind: 'number',
-      by: ({ log }) => log?.bytes ?? -1,
+      sortKey: ({ log }) => log?.bytes ?? -1,
       cell: ({ log }) => (log === undefined ? '–' : size(log.bytes)),
     },
     {
@@ -123,8 +123,8 @@ function partitionColumns(topic: string, brokers: readonly string[]): readonly C
       kind: 'actions',
       cell: ({ partition }) => (
         <>
-          <a href={addressOf(['topics', topic, 'records'], { partition: String(partition) })}>Records</a>{' '}
-          <a href={addressOf([], { topic, partition: String(partition) })}>Explain leader</a>
+          <a href={urlOf(['topics', topic, 'records'], { partition: String(partition) })}>Records</a>{' '}
+          <a href={urlOf([], { topic, partition: String(partition) })}>Explain leader</a>
         </>
       ),
     },

@@ -2,18 +2,18 @@
 import { useState } from 'preact/hooks';
 import type { TopicSummary } from '../../src/client/types/types.js';
 import { call } from '../api/call.js';
-import { NOBODY } from '../base/cluster-map.js';
+import { NO_BROKER } from '../base/cluster-map.js';
 import { useLive } from '../base/live.js';
 import { Command } from '../parts/command.js';
-import { Field, into } from '../parts/field.js';
-import { Finder, useFound } from '../parts/finder.js';
-import { Loaded, Refusal } from '../parts/notices.js';
+import { Field, withValue } from '../parts/field.js';
+import { NameFilter, useFiltered } from '../parts/name-filter.js';
+import { Loaded, ErrorNotice } from '../parts/notices.js';
 import { type Column, Table } from '../parts/table.js';
 import { useAction, usePolled } from '../base/polling.js';
-import { addressOf, goTo } from '../base/router.js';
+import { urlOf, navigate } from '../base/router.js';
 import { useSession } from '../base/session.js';
 import { commandLine } from '../base/shell.js';
-import { count } from '../base/words.js';
+import { count } from '../base/format.js';
 
 export function TopicsPage() {
   const { mayManage } = useSession();
@@ -21,7 +21,7 @@ export function TopicsPage() {
   return (
     <>
       <h1>Topics</h1>
-      <Loaded answer={topics}>{(all) => <TopicTable topics={all} />}</Loaded>
+      <Loaded result={topics}>{(all) => <TopicTable topics={all} />}</Loaded>
       {mayManage && <NewTopic />}
       <Command line={commandLine('topic', 'list')} />
     </>
@@ -29,43 +29,43 @@ export function TopicsPage() {
 }
 
 function TopicTable({ topics }: { readonly topics: readonly TopicSummary[] }) {
-  const found = useFound(topics, ({ topic }) => topic);
+  const found = useFiltered(topics, ({ topic }) => topic);
   const { map } = useLive();
   const leaderless = new Map(
-    map?.topics.map(({ name, leaders }) => [name, leaders.filter((leader) => leader === NOBODY).length]),
+    map?.topics.map(({ name, leaders }) => [name, leaders.filter((leader) => leader === NO_BROKER).length]),
   );
   const columns: readonly Column<TopicSummary>[] = [
     {
       head: 'Topic',
-      by: ({ topic }) => topic,
-      cell: ({ topic }) => <a href={addressOf(['topics', topic])}>{topic}</a>,
+      sortKey: ({ topic }) => topic,
+      cell: ({ topic }) => <a href={urlOf(['topics', topic])}>{topic}</a>,
     },
     {
       head: 'Partitions',
       kind: 'number',
-      by: ({ partitionCount }) => partitionCount,
+      sortKey: ({ partitionCount }) => partitionCount,
       cell: ({ partitionCount }) => count(partitionCount),
     },
     {
       head: 'Replication factor',
       kind: 'number',
-      by: ({ replicationFactor }) => replicationFactor,
+      sortKey: ({ replicationFactor }) => replicationFactor,
       cell: ({ replicationFactor }) => replicationFactor,
     },
     {
       head: 'Leaderless partitions',
       kind: 'number',
-      by: ({ topic }) => leaderless.get(topic) ?? 0,
+      sortKey: ({ topic }) => leaderless.get(topic) ?? 0,
       cell: ({ topic }) => <Leaderless partitions={leaderless.get(topic) ?? 0} />,
     },
     {
       head: 'Records',
-      cell: ({ topic }) => <a href={addressOf(['topics', topic, 'records'])}>Browse</a>,
+      cell: ({ topic }) => <a href={urlOf(['topics', topic, 'records'])}>Browse</a>,
     },
   ];
   return (
     <>
-      {topics.length > 0 && <Finder label="Filter topics" />}
+      {topics.length > 0 && <NameFilter label="Filter topics" />}
       <Table
         label="Topics"
         columns={columns}
@@ -86,7 +86,7 @@ function NewTopic() {
   const [partitions, setPartitions] = useState('3');
   const create = useAction(async () => {
     await call('createTopic', name, { partitions: Number(partitions) });
-    goTo(addressOf(['topics', name]));
+    navigate(urlOf(['topics', name]));
   });
   return (
     <details class="form">
@@ -98,7 +98,13 @@ function NewTopic() {
         }}
       >
         <Field label="Name" hint="Letters, digits, periods, underscores and hyphens">
-          <input required maxLength={249} pattern="[a-zA-Z0-9._\-]+" value={name} onInput={into(setName)} />
+          <input
+            required
+            maxLength={249}
+            pattern="[a-zA-Z0-9._\-]+"
+            value={name}
+            onInput={withValue(setName)}
+          />
         </Field>
         <Field label="Partitions">
           <input
@@ -107,14 +113,14 @@ function NewTopic() {
             min={1}
             max={10_000}
             value={partitions}
-            onInput={into(setPartitions)}
+            onInput={withValue(setPartitions)}
           />
         </Field>
         <button class="main" disabled={create.busy}>
           Create
         </button>
       </form>
-      {create.error && <Refusal error={create.error} change />}
+      {create.error && <ErrorNotice error={create.error} change />}
       <Command
         line={commandLine('topic', 'create', name === '' ? 'NAME' : name, '--partitions', partitions)}
       />

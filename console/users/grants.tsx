@@ -1,14 +1,14 @@
 /** Lists a user's permissions and lets an administrator grant and revoke them. */
 import { useState } from 'preact/hooks';
-import type { Grant, Right } from '../../src/client/types/types-users.js';
+import type { Grant, Right } from '../../src/client/types/users.js';
 import { call } from '../api/call.js';
-import { Field, into, textOf } from '../parts/field.js';
-import { Refusal } from '../parts/notices.js';
+import { Field, withValue, textOf } from '../parts/field.js';
+import { ErrorNotice } from '../parts/notices.js';
 import { useAction } from '../base/polling.js';
 import { useSession } from '../base/session.js';
 
 /** Display label of each permission, including the resource type that it applies to. */
-const RIGHTS: Readonly<Record<Exclude<Right, 'unknown'>, string>> = {
+const PERMISSION_LABELS: Readonly<Record<Exclude<Right, 'unknown'>, string>> = {
   read: 'Read topics',
   write: 'Write to topics',
   manage: 'Manage, read and write to topics',
@@ -25,7 +25,7 @@ interface GrantsProps {
 
 export function Grants({ user, grants, onChanged }: GrantsProps) {
   const { mayManage } = useSession();
-  const take = useAction(async (grant: Grant) => {
+  const revoke = useAction(async (grant: Grant) => {
     await call('revoke', user, [grant]);
     onChanged();
   });
@@ -41,8 +41,8 @@ export function Grants({ user, grants, onChanged }: GrantsProps) {
                 type="button"
                 class="plain"
                 aria-label={`Revoke ${textOfGrant(grant)}`}
-                disabled={take.busy}
-                onClick={() => void take.run(grant)}
+                disabled={revoke.busy}
+                onClick={() => void revoke.run(grant)}
               >
                 ✕
               </button>
@@ -50,8 +50,8 @@ export function Grants({ user, grants, onChanged }: GrantsProps) {
           </li>
         ))}
       </ul>
-      {take.error && <Refusal error={take.error} change />}
-      {mayManage && <GiveRight user={user} onChanged={onChanged} />}
+      {revoke.error && <ErrorNotice error={revoke.error} change />}
+      {mayManage && <GrantForm user={user} onChanged={onChanged} />}
     </>
   );
 }
@@ -60,11 +60,11 @@ function textOfGrant({ right, name = '' }: Grant): string {
   return `${right} ${name}`.trim();
 }
 
-function GiveRight({ user, onChanged }: Omit<GrantsProps, 'grants'>) {
+function GrantForm({ user, onChanged }: Omit<GrantsProps, 'grants'>) {
   const [right, setRight] = useState<Right>('read');
   const [name, setName] = useState('');
   const needsName = right !== 'monitor' && right !== 'admin';
-  const give = useAction(async () => {
+  const addGrant = useAction(async () => {
     await call('grant', user, [needsName ? { right, name } : { right }]);
     onChanged();
   });
@@ -74,7 +74,7 @@ function GiveRight({ user, onChanged }: Omit<GrantsProps, 'grants'>) {
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          void give.run();
+          void addGrant.run();
         }}
       >
         <Field label="Permission">
@@ -84,7 +84,7 @@ function GiveRight({ user, onChanged }: Omit<GrantsProps, 'grants'>) {
               setRight(textOf(event) as Right);
             }}
           >
-            {Object.entries(RIGHTS).map(([value, title]) => (
+            {Object.entries(PERMISSION_LABELS).map(([value, title]) => (
               <option key={value} value={value}>
                 {title}
               </option>
@@ -93,14 +93,14 @@ function GiveRight({ user, onChanged }: Omit<GrantsProps, 'grants'>) {
         </Field>
         {needsName && (
           <Field label="Topic or group" hint="An exact name, or PREFIX* to match all names with that prefix">
-            <input required value={name} onInput={into(setName)} />
+            <input required value={name} onInput={withValue(setName)} />
           </Field>
         )}
-        <button class="main" disabled={give.busy}>
+        <button class="main" disabled={addGrant.busy}>
           Grant
         </button>
       </form>
-      {give.error && <Refusal error={give.error} change />}
+      {addGrant.error && <ErrorNotice error={addGrant.error} change />}
     </details>
   );
 }

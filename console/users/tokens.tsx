@@ -1,11 +1,11 @@
 /** Lists, creates and revokes a user's tokens. A token's secret is shown only once, when it is created. */
-import type { UserDescription } from '../../src/client/types/types-users.js';
+import type { UserDescription } from '../../src/client/types/users.js';
 import { call } from '../api/call.js';
 import { CopyButton } from '../parts/command.js';
-import { Notice, Refusal } from '../parts/notices.js';
+import { Notice, ErrorNotice } from '../parts/notices.js';
 import { useAction } from '../base/polling.js';
 import { useSession } from '../base/session.js';
-import { dateTime } from '../base/words.js';
+import { dateTime } from '../base/format.js';
 
 interface TokensProps {
   readonly user: string;
@@ -16,15 +16,15 @@ interface TokensProps {
 export function Tokens({ user, tokens, onChanged }: TokensProps) {
   const { mayManage } = useSession();
   const create = useAction(async () => {
-    const made = await call('createToken', user);
+    const created = await call('createToken', user);
     onChanged();
-    return made;
+    return created;
   });
-  const end = useAction(async (id: string) => {
+  const revoke = useAction(async (id: string) => {
     await call('revokeToken', user, id);
     onChanged();
   });
-  const error = create.error ?? end.error;
+  const error = create.error ?? revoke.error;
   return (
     <>
       <ul class="chips" aria-label={`Tokens of ${user}`}>
@@ -37,8 +37,8 @@ export function Tokens({ user, tokens, onChanged }: TokensProps) {
                 type="button"
                 class="plain"
                 aria-label={`Revoke token ${id}`}
-                disabled={end.busy}
-                onClick={() => void end.run(id)}
+                disabled={revoke.busy}
+                onClick={() => void revoke.run(id)}
               >
                 ✕
               </button>
@@ -54,7 +54,7 @@ export function Tokens({ user, tokens, onChanged }: TokensProps) {
           </p>
         </Notice>
       )}
-      {error && <Refusal error={error} change />}
+      {error && <ErrorNotice error={error} change />}
       {mayManage && (
         <button type="button" class="plain" disabled={create.busy} onClick={() => void create.run()}>
           New token

@@ -1,24 +1,24 @@
 /** The Users page: users with their permissions, tokens and quotas. */
 import { useState } from 'preact/hooks';
-import type { UserDescription } from '../../src/client/types/types-users.js';
+import type { UserDescription } from '../../src/client/types/users.js';
 import { call } from '../api/call.js';
 import { Command } from '../parts/command.js';
-import { Field, into } from '../parts/field.js';
-import { Loaded, Notice, Refusal } from '../parts/notices.js';
+import { Field, withValue } from '../parts/field.js';
+import { Loaded, Notice, ErrorNotice } from '../parts/notices.js';
 import { useAction, usePolled } from '../base/polling.js';
 import { useSession } from '../base/session.js';
 import { commandLine } from '../base/shell.js';
-import { size } from '../base/words.js';
+import { size } from '../base/format.js';
 import { Grants } from './grants.js';
 import { Tokens } from './tokens.js';
 
 export function UsersPage() {
   const { mayManage } = useSession();
-  const answer = usePolled(() => call('listUsers'), 'users');
+  const polled = usePolled(() => call('listUsers'), 'users');
   return (
     <>
       <h1>Users and permissions</h1>
-      <Loaded answer={answer}>
+      <Loaded result={polled}>
         {({ users, rightsHold }) => (
           <>
             {!rightsHold && (
@@ -34,14 +34,14 @@ export function UsersPage() {
             ) : (
               <ul class="users">
                 {users.map((user) => (
-                  <User key={user.user} user={user} onChanged={answer.refresh} />
+                  <User key={user.user} user={user} onChanged={polled.refresh} />
                 ))}
               </ul>
             )}
           </>
         )}
       </Loaded>
-      {mayManage && <NewUser onChanged={answer.refresh} />}
+      {mayManage && <NewUser onChanged={polled.refresh} />}
       <Command line={commandLine('user', 'list')} />
     </>
   );
@@ -66,20 +66,20 @@ function User({ user: { user, grants, tokens, bytesPerSecond }, onChanged }: Use
 
 function RemoveUser({ user, onChanged }: { readonly user: string; readonly onChanged: () => void }) {
   const { mayManage } = useSession();
-  const [isSure, setIsSure] = useState(false);
+  const [isConfirming, setIsConfirming] = useState(false);
   const remove = useAction(async () => {
     await call('removeUser', user);
     onChanged();
   });
   if (!mayManage) return null;
-  if (remove.error !== undefined) return <Refusal error={remove.error} change />;
-  if (!isSure) {
+  if (remove.error !== undefined) return <ErrorNotice error={remove.error} change />;
+  if (!isConfirming) {
     return (
       <button
         type="button"
         class="plain"
         onClick={() => {
-          setIsSure(true);
+          setIsConfirming(true);
         }}
       >
         Remove this user
@@ -95,7 +95,7 @@ function RemoveUser({ user, onChanged }: { readonly user: string; readonly onCha
         type="button"
         class="plain"
         onClick={() => {
-          setIsSure(false);
+          setIsConfirming(false);
         }}
       >
         Cancel
@@ -124,13 +124,13 @@ function NewUser({ onChanged }: { readonly onChanged: () => void }) {
           label="Name"
           hint="For certificate authentication, use the name in the certificate. Unauthenticated clients are the user “anonymous”."
         >
-          <input required maxLength={249} value={name} onInput={into(setName)} />
+          <input required maxLength={249} value={name} onInput={withValue(setName)} />
         </Field>
         <button class="main" disabled={add.busy}>
           Add
         </button>
       </form>
-      {add.error && <Refusal error={add.error} change />}
+      {add.error && <ErrorNotice error={add.error} change />}
       <Command line={commandLine('user', 'add', name === '' ? 'NAME' : name)} />
     </details>
   );

@@ -3,9 +3,9 @@
  * return only committed records below the high watermark, without gaps (I18).
  */
 
-import { WALL_EPOCH_MS } from '../process.js';
+import { WALL_EPOCH_MS } from '../runtime/process.js';
 import type { Committed } from './committed.js';
-import { holds } from './violation.js';
+import { assertInvariant } from './violation.js';
 
 /** Highest end offset and leader term that any client has observed for a partition. */
 interface KnownEnd {
@@ -17,7 +17,7 @@ interface CommittedOffset {
   readonly acknowledged: number | undefined;
   readonly tried: number;
   /** Whether a commit had an unknown outcome. Such a commit may be applied late and overwrite a newer offset. */
-  readonly isUnsure: boolean;
+  readonly isOutcomeUnknown: boolean;
 }
 
 export class ClientSafety {
@@ -31,9 +31,9 @@ export class ClientSafety {
    */
   readonly #deletions = new Map<number, { readonly tried: number; readonly done: number }>();
   /** Lowest `retention_bytes` value that any client has requested. */
-  #keptBytes = Infinity;
+  #retentionBytesMin = Infinity;
   /** Lowest `retention_ms` value that any client has requested. */
-  #keptMs = Infinity;
+  #retentionMsMin = Infinity;
   /** Largest amount by which any broker's wall clock has been ahead of the true time. */
   #wallAheadMs = 0;
   readonly #offsets = new Map<number, CommittedOffset>();
@@ -54,20 +54,25 @@ export class ClientSafety {
 
   /** Checks and records the first acknowledgement of a value. */
   acknowledged(partition: number, offset: number, value: number, term: number): void {
-    this.told(partition, offset, value, term);
+    this.checkAcknowledgement(partition, offset, value, term);
     const facts = { partition, offset, value };
     const values = this.#acknowledged.get(partition) ?? new Map<number, number>();
     this.#acknowledged.set(partition, values);
-    holds(!values.has(offset), 'I1', 'an offset must be acknowledged for only one record', facts);
+    assertInvariant(!values.has(offset), 'I1', 'an offset must be acknowledged for only one record', facts);
     values.set(offset, value);
   }
 
   /** Checks an acknowledgement against the committed log. A retried batch may be acknowledged more than once. */
-  told(partition: number, offset: number, value: number, term: number): void {
+  checkAcknowledgement(partition: number, offset: number, value: number, term: number): void {
     this.#seen(partition, offset + 1, term);
-    const committed = this.#committed.chain(this.#groupOf(partition)).values[offset];
+    const committed = this.#committed.committedLog(this.#groupOf(partition)).values[offset];
     const facts = { partition, offset, value, committed };
-    holds(committed === value, 'I1', 'an acknowledged record must be committed at its offset', facts);
+    assertInvariant(
+      committed === value,
+      'I1',
+      'an acknowledged record must be committed at its offset',
+      facts,
+    );
   }
 
   /**
@@ -81,11 +86,21 @@ export class ClientSafety {
    * Checks the result of a linearizable end offset read. `before` is the value of `knownEnd` when the read started.
    */
   listed(partition: number, before: KnownEnd, end: number, term: number): void {
-    const committed = this.#committed.chain(this.#groupOf(partition)).values.length;
+    const committed = this.#committed.committedLog(this.#groupOf(partition)).values.length;
     const facts = { partition, before, end, term, committed };
-    holds(end >= before.end, 'I18', 'a linearizable read must include all acknowledged records', facts);
-    holds(term >= before.term, 'I18', 'a linearizable read must not come from a stale leader', facts);
-    holds(end <= committed, 'I18', 'a read must not return an uncommitted end offset', facts);
+    assertInvariant(
+      end >= before.end,
+      'I18',
+      'a linearizable read must include all acknowledged records',
+      facts,
+    );
+    assertInvariant(
+      term >= before.term,
+      'I18',
+      'a linearizable read must not come from a stale leader',
+      facts,
+    );
+    assertInvariant(end <= committed, 'I18', 'a read must not return an uncommitted end offset', facts);
     this.#seen(partition, end, term);
   }
 
@@ -99,13 +114,13 @@ export class ClientSafety {
   }
 
   /** Records a request to set the topic's `retention_bytes`. */
-  keepsOnly(bytes: number): void {
-    this.#keptBytes = Math.min(this.#keptBytes, bytes);
+  retentionBytesRequested(bytes: number): void {
+    this.#retentionBytesMin = Math.min(this.#retentionBytesMin, bytes);
   }
 
   /** Records a request to set the topic's `retention_ms`. */
-  keepsNoOlder(ms: number): void {
-    this.#keptMs = Math.min(this.#keptMs, ms);
+  retentionMsRequested(ms: number): void {
+    this.#retentionMsMin = Math.min(this.#retentionMsMin, ms);
   }
 
   /** Records a jump of a broker's wall clock, which can make the broker expire records early. */
@@ -118,17 +133,28 @@ export class ClientSafety {
   }
 
   /** Returns the highest log start offset that the requested deletions and retention limits can justify. */
-  mayBeginAt(partition: number): number {
+  logStartOffsetMax(partition: number): number {
     const { tried } = this.deletions(partition);
-    const sinceMs = WALL_EPOCH_MS + this.#nowMs() + this.#wallAheadMs - this.#keptMs;
-    return this.#committed.expendable(this.#groupOf(partition), tried, this.#keptBytes, sinceMs);
+    const sinceMs = WALL_EPOCH_MS + this.#nowMs() + this.#wallAheadMs - this.#retentionMsMin;
+    return this.#committed.deletableBelow(this.#groupOf(partition), tried, this.#retentionBytesMin, sinceMs);
   }
 
   /** Checks a log start offset that a broker reported. */
-  beginsAt(partition: number, start: number): void {
-    const latest = this.mayBeginAt(partition);
-    const facts = { partition, start, latest, keptBytes: this.#keptBytes, keptMs: this.#keptMs };
-    holds(start <= latest, 'I1', 'records must be removed only by a delete request or by retention', facts);
+  checkLogStartOffset(partition: number, start: number): void {
+    const latest = this.logStartOffsetMax(partition);
+    const facts = {
+      partition,
+      start,
+      latest,
+      keptBytes: this.#retentionBytesMin,
+      keptMs: this.#retentionMsMin,
+    };
+    assertInvariant(
+      start <= latest,
+      'I1',
+      'records must be removed only by a delete request or by retention',
+      facts,
+    );
   }
 
   #seen(partition: number, end: number, term: number): void {
@@ -137,7 +163,7 @@ export class ClientSafety {
   }
 
   committedOffset(partition: number): CommittedOffset {
-    return this.#offsets.get(partition) ?? { acknowledged: undefined, tried: 0, isUnsure: false };
+    return this.#offsets.get(partition) ?? { acknowledged: undefined, tried: 0, isOutcomeUnknown: false };
   }
 
   /** Records an offset commit request. Each partition has one consumer, so its offsets only increase. */
@@ -149,34 +175,34 @@ export class ClientSafety {
     this.#offsets.set(partition, { ...this.committedOffset(partition), acknowledged: offset });
   }
 
-  offsetUnsure(partition: number): void {
-    this.#offsets.set(partition, { ...this.committedOffset(partition), isUnsure: true });
+  offsetOutcomeUnknown(partition: number): void {
+    this.#offsets.set(partition, { ...this.committedOffset(partition), isOutcomeUnknown: true });
   }
 
   /** Checks that a fetched offset is at least the offset that was acknowledged before the fetch started. */
   offsetFetched(
     partition: number,
-    { acknowledged, isUnsure }: CommittedOffset,
+    { acknowledged, isOutcomeUnknown }: CommittedOffset,
     offset: number | undefined,
   ): void {
     const { tried } = this.committedOffset(partition);
     const facts = { partition, acknowledged, tried, offset };
-    holds(
+    assertInvariant(
       (offset ?? 0) <= tried,
       'I18',
       'a fetched offset must not exceed the highest offset sent in a commit',
       facts,
     );
-    const isFresh = isUnsure || (offset ?? -1) >= (acknowledged ?? -1);
-    holds(isFresh, 'I18', 'a fetched offset must not be older than an acknowledged commit', facts);
+    const isFresh = isOutcomeUnknown || (offset ?? -1) >= (acknowledged ?? -1);
+    assertInvariant(isFresh, 'I18', 'a fetched offset must not be older than an acknowledged commit', facts);
   }
 
   /** Checks at the end of a run that a broker returns the last acknowledged committed offset or a later one. */
   checkFinalOffset(partition: number, broker: string, offset: number | undefined): void {
-    const { acknowledged, isUnsure } = this.committedOffset(partition);
+    const { acknowledged, isOutcomeUnknown } = this.committedOffset(partition);
     const facts = { partition, broker, acknowledged, offset };
-    holds(
-      isUnsure || (offset ?? -1) >= (acknowledged ?? -1),
+    assertInvariant(
+      isOutcomeUnknown || (offset ?? -1) >= (acknowledged ?? -1),
       'I1',
       'a committed offset must not be lost',
       facts,
@@ -189,29 +215,34 @@ export class ClientSafety {
     records: readonly (readonly [offset: number, value: number])[],
     highWatermark: number,
   ): void {
-    const { values } = this.#committed.chain(this.#groupOf(partition));
+    const { values } = this.#committed.committedLog(this.#groupOf(partition));
     records.forEach(([offset, value], i) => {
       const facts = { partition, from, offset, value, committed: values[offset], highWatermark };
-      holds(offset === from + i, 'I18', 'a fetch must not skip offsets', facts);
-      holds(
+      assertInvariant(offset === from + i, 'I18', 'a fetch must not skip offsets', facts);
+      assertInvariant(
         offset < highWatermark,
         'I18',
         'a fetch must return only records below the high watermark',
         facts,
       );
-      holds(values[offset] === value, 'I18', 'a fetch must return only committed records', facts);
+      assertInvariant(values[offset] === value, 'I18', 'a fetch must return only committed records', facts);
     });
   }
 
   /** Checks at the end of a run that a replica has every acknowledged record that was not deleted. */
   checkFinal(partition: number, broker: string, start: number, records: ReadonlyMap<number, number>): void {
     const { done } = this.deletions(partition);
-    this.beginsAt(partition, start);
-    holds(start >= done, 'I1', 'deleted records must not reappear', { partition, broker, start, done });
+    this.checkLogStartOffset(partition, start);
+    assertInvariant(start >= done, 'I1', 'deleted records must not reappear', {
+      partition,
+      broker,
+      start,
+      done,
+    });
     for (const [offset, value] of this.#acknowledged.get(partition) ?? []) {
       if (offset < start) continue;
       const found = records.get(offset);
-      holds(found === value, 'I1', 'an acknowledged record must not be lost', {
+      assertInvariant(found === value, 'I1', 'an acknowledged record must not be lost', {
         partition,
         broker,
         offset,

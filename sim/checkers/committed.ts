@@ -21,7 +21,7 @@ import {
 } from './log-matching.js';
 import type { ReplicaChange, ReplicaView } from './replica-view.js';
 import { disksThatCount, type SyncedDisk } from './synced-disks.js';
-import { holds } from './violation.js';
+import { assertInvariant } from './violation.js';
 
 /**
  * Checks that each record from an idempotent producer is committed only once, across retries and leader changes
@@ -39,7 +39,7 @@ class Sequences {
     this.#committed.set(group, known);
     for (let sequence = baseSequence; sequence < baseSequence + recordCount; sequence++) {
       const record = `${String(producerId)}/${String(producerEpoch)}/${String(sequence)}`;
-      holds(!known.has(record), 'I22', 'a retried record must be committed only once', {
+      assertInvariant(!known.has(record), 'I22', 'a retried record must be committed only once', {
         group,
         record,
         baseOffset,
@@ -62,7 +62,7 @@ interface StateAt {
   readonly offset: number | undefined;
 }
 
-interface Chain {
+interface CommittedLog {
   /** By log index: the term of the committed entry, and the term of the first replica that saw it committed. */
   readonly terms: number[];
   readonly knownInTerm: number[];
@@ -86,7 +86,7 @@ export interface Replicas {
 }
 
 export class Committed {
-  readonly #chains = new Map<number, Chain>();
+  readonly #logs = new Map<number, CommittedLog>();
   readonly #sequences = new Sequences();
   readonly #entries: LogMatching;
   readonly #replicas: Replicas;
@@ -98,8 +98,8 @@ export class Committed {
     this.#onCommitted = onCommitted;
   }
 
-  chain(group: number): Chain {
-    const chain = this.#chains.get(group) ?? {
+  committedLog(group: number): CommittedLog {
+    const committedLog = this.#logs.get(group) ?? {
       terms: [0],
       knownInTerm: [0],
       values: [],
@@ -107,8 +107,8 @@ export class Committed {
       states: [{ end: 0, start: 0, offset: undefined }],
       memberships: [{ index: 0, voters: this.#replicas.initialVoters(group) }],
     };
-    this.#chains.set(group, chain);
-    return chain;
+    this.#logs.set(group, committedLog);
+    return committedLog;
   }
 
   /**
@@ -116,39 +116,52 @@ export class Committed {
    * `deleted` or if the batches after it total at least `retentionBytes`. The remaining batches may expire in
    * order, up to the first one whose maximum timestamp is at least `sinceMs`.
    */
-  expendable(group: number, deleted: number, keptBytes: number, sinceMs: number): number {
-    const { batches } = this.chain(group);
-    const spareBytes = (batches.at(-1)?.bytes ?? 0) - keptBytes;
-    const tooMuch = batches.findLast(({ bytes }) => bytes <= spareBytes)?.end ?? 0;
-    const gone = Math.max(deleted, tooMuch);
-    const young = batches.findIndex(({ end, maxTimestampMs }) => end > gone && maxTimestampMs >= sinceMs);
-    const old = young < 0 ? batches : batches.slice(0, young);
-    return Math.max(gone, old.at(-1)?.end ?? 0);
+  deletableBelow(group: number, deleted: number, retentionBytes: number, sinceMs: number): number {
+    const { batches } = this.committedLog(group);
+    const spareBytes = (batches.at(-1)?.bytes ?? 0) - retentionBytes;
+    const sizeLimitOffset = batches.findLast(({ bytes }) => bytes <= spareBytes)?.end ?? 0;
+    const gone = Math.max(deleted, sizeLimitOffset);
+    const firstUnexpired = batches.findIndex(
+      ({ end, maxTimestampMs }) => end > gone && maxTimestampMs >= sinceMs,
+    );
+    const expired = firstUnexpired < 0 ? batches : batches.slice(0, firstUnexpired);
+    return Math.max(gone, expired.at(-1)?.end ?? 0);
   }
 
   /** Returns the committed memberships, followed by the uncommitted ones in the replica's log. */
   membershipsOf({ group, memberships }: ReplicaView): readonly MembershipAt[] {
-    const chain = this.chain(group);
-    return [...chain.memberships, ...memberships.filter(({ index }) => index >= chain.terms.length)];
+    const committedLog = this.committedLog(group);
+    return [
+      ...committedLog.memberships,
+      ...memberships.filter(({ index }) => index >= committedLog.terms.length),
+    ];
   }
 
   check({ view, before, newFrom, restored }: ReplicaChange): void {
     const { commit, group, broker, term, terms } = view;
     const facts = { group, broker, commit, before: before.commit };
-    holds(commit >= before.commit, 'I13', 'the commit index must not decrease', facts);
+    assertInvariant(commit >= before.commit, 'I13', 'the commit index must not decrease', facts);
     const cut = Math.min(newFrom, before.last + 1);
-    holds(cut > before.commit || newFrom > before.last, 'I7', 'a committed entry must not be truncated', {
-      ...facts,
-      cut,
-    });
+    assertInvariant(
+      cut > before.commit || newFrom > before.last,
+      'I7',
+      'a committed entry must not be truncated',
+      {
+        ...facts,
+        cut,
+      },
+    );
     const led = view.role === 'leader' && before.role === 'leader' && before.term === term;
-    holds(!led || newFrom > before.last, 'I8', 'a leader must only append to its log', { ...facts, newFrom });
-    holds(!led || !restored, 'I15', 'a leader must not install a snapshot', facts);
+    assertInvariant(!led || newFrom > before.last, 'I8', 'a leader must only append to its log', {
+      ...facts,
+      newFrom,
+    });
+    assertInvariant(!led || !restored, 'I15', 'a leader must not install a snapshot', facts);
     if (restored) this.#checkSnapshot(view);
     // The commit index can be ahead of the log, which receives the entries in the next processing pass.
     if (commit === view.compared || commit >= terms.length) return;
     const advanced = led && commit > before.commit;
-    holds(
+    assertInvariant(
       !advanced || terms[commit] === term,
       'I6',
       'a leader must advance its commit index only to an entry of its own term',
@@ -161,60 +174,60 @@ export class Committed {
   /** Checks that an installed snapshot covers only committed entries (I14). */
   #checkSnapshot(view: ReplicaView): void {
     const { group, broker, base, terms } = view;
-    const committed = this.chain(group).terms[base];
+    const committed = this.committedLog(group).terms[base];
     const facts = { group, broker, base, here: terms[base], committed };
-    holds(committed === terms[base], 'I14', 'a snapshot must cover only committed entries', facts);
+    assertInvariant(committed === terms[base], 'I14', 'a snapshot must cover only committed entries', facts);
     view.compared = Math.max(view.compared, base);
   }
 
   #extend(view: ReplicaView, known: number, commitBefore: number): void {
     const { commit, group, terms, term, broker } = view;
-    const chain = this.chain(group);
-    const start = chain.terms.length;
+    const committedLog = this.committedLog(group);
+    const start = committedLog.terms.length;
     const memberships = this.membershipsOf(view);
     for (let index = Math.min(known + 1, start); index <= commit; index++) {
       const here = terms[index] ?? 0;
-      const facts = { group, index, broker, here, committed: chain.terms[index] };
+      const facts = { group, index, broker, here, committed: committedLog.terms[index] };
       if (index < start) {
-        holds(
-          chain.terms[index] === here,
+        assertInvariant(
+          committedLog.terms[index] === here,
           'I4',
           'all replicas must commit the same entry at an index',
           facts,
         );
         continue;
       }
-      chain.terms.push(here);
-      chain.knownInTerm.push(term);
+      committedLog.terms.push(here);
+      committedLog.knownInTerm.push(term);
       const entry = this.#entries.entry(group, index, here);
-      holds(entry !== undefined, 'I4', 'a committed entry must exist in a log', facts);
+      assertInvariant(entry !== undefined, 'I4', 'a committed entry must exist in a log', facts);
       this.#sequences.committed(group, entry);
       for (const [offset, value] of recordsOf(entry)) {
-        holds(offset === chain.values.length, 'I4', 'committed offsets must have no gaps', {
+        assertInvariant(offset === committedLog.values.length, 'I4', 'committed offsets must have no gaps', {
           ...facts,
           offset,
         });
-        chain.values.push(value);
+        committedLog.values.push(value);
       }
-      const last = chain.states.at(-1);
-      const end = chain.values.length;
+      const last = committedLog.states.at(-1);
+      const end = committedLog.values.length;
       if (end > (last?.end ?? 0)) {
-        const bytes = (chain.batches.at(-1)?.bytes ?? 0) + entry.payload.length;
+        const bytes = (committedLog.batches.at(-1)?.bytes ?? 0) + entry.payload.length;
         const { maxTimestampMs } = readBatchHeader(entry.payload);
-        chain.batches.push({ end, bytes, maxTimestampMs });
+        committedLog.batches.push({ end, bytes, maxTimestampMs });
       }
       const offset = committedOffsetOf(entry, CONSUMER_GROUP) ?? last?.offset;
-      chain.states.push({
+      committedLog.states.push({
         end,
         start: Math.max(last?.start ?? 0, Math.min(end, deletedBelow(entry))),
         offset,
       });
       const voters = votersOf(entry);
-      if (voters !== undefined) pushMembership(chain, { index, voters }, facts);
+      if (voters !== undefined) pushMembership(committedLog, { index, voters }, facts);
     }
-    if (chain.terms.length === start) return;
+    if (committedLog.terms.length === start) return;
     this.#checkQuorum(view, memberships, commitBefore);
-    this.#onCommitted(group, chain.terms.at(-1) ?? 0);
+    this.#onCommitted(group, committedLog.terms.at(-1) ?? 0);
   }
 
   /**
@@ -235,25 +248,29 @@ export class Committed {
       (isStep &&
         this.#quorumHas(view, counts.voters, newest.index) &&
         this.#quorumHas(view, newest.voters, commit));
-    holds(ok, 'I5', 'a committed entry must be on the disks of a quorum', {
+    assertInvariant(ok, 'I5', 'a committed entry must be on the disks of a quorum', {
       group,
       commit,
       term: terms[commit],
       voters: counts.voters,
       newest,
-      having: this.#having(view, newest.voters, commit),
+      having: this.#votersWithEntry(view, newest.voters, commit),
     });
   }
 
   #quorumHas(view: ReplicaView, voters: readonly string[], index: number): boolean {
-    return 2 * this.#having(view, voters, index).length > voters.length;
+    return 2 * this.#votersWithEntry(view, voters, index).length > voters.length;
   }
 
   /**
    * Returns the voters that have the entry on disk. Disks older than a voter's registered incarnation are ignored
    * (B34).
    */
-  #having({ group, terms, registered }: ReplicaView, voters: readonly string[], index: number): string[] {
+  #votersWithEntry(
+    { group, terms, registered }: ReplicaView,
+    voters: readonly string[],
+    index: number,
+  ): string[] {
     const { images } = this.#replicas;
     const isDeleted = this.#replicas.isDeleted(group);
     return voters.filter((voter) => {
@@ -265,24 +282,29 @@ export class Committed {
 
   /** Checks that a new leader has every entry that was committed in an earlier term (I10). */
   checkLeader({ group, term, terms, broker, base }: ReplicaView): void {
-    const chain = this.chain(group);
-    let top = chain.terms.length - 1;
-    while (top > 0 && (chain.knownInTerm[top] ?? 0) >= term) top -= 1;
+    const committedLog = this.committedLog(group);
+    let top = committedLog.terms.length - 1;
+    while (top > 0 && (committedLog.knownInTerm[top] ?? 0) >= term) top -= 1;
     if (top <= base) return;
-    holds(terms[top] === chain.terms[top], 'I10', 'a leader must have all committed entries', {
-      group,
-      term,
-      broker,
-      index: top,
-      here: terms[top],
-      committed: chain.terms[top],
-    });
+    assertInvariant(
+      terms[top] === committedLog.terms[top],
+      'I10',
+      'a leader must have all committed entries',
+      {
+        group,
+        term,
+        broker,
+        index: top,
+        here: terms[top],
+        committed: committedLog.terms[top],
+      },
+    );
   }
 }
 
 /** Appends a committed membership, after checking that its quorums overlap those of the previous one (I12). */
 function pushMembership(
-  { memberships }: Chain,
+  { memberships }: CommittedLog,
   next: MembershipAt,
   facts: Readonly<Record<string, unknown>>,
 ): void {
@@ -290,7 +312,7 @@ function pushMembership(
   const added = next.voters.filter((voter) => !before.includes(voter)).length;
   const removed = before.filter((voter) => !next.voters.includes(voter)).length;
   const all = { ...facts, before, next: next.voters };
-  holds(
+  assertInvariant(
     before.length === 0 || added + removed <= 1,
     'I12',
     'a membership change must add or remove at most one voter',

@@ -5,7 +5,7 @@
 
 import type { Committed } from './committed.js';
 import type { ReplicaChange } from './replica-view.js';
-import { holds } from './violation.js';
+import { assertInvariant } from './violation.js';
 
 export class ElectionSafety {
   /** Elected leaders, keyed by "group/term". */
@@ -28,7 +28,7 @@ export class ElectionSafety {
 
   check({ view, before }: ReplicaChange): void {
     const { group, term, broker, life } = view;
-    holds(term >= before.term, 'I13', 'the term must not decrease', {
+    assertInvariant(term >= before.term, 'I13', 'the term must not decrease', {
       group,
       broker,
       term,
@@ -38,7 +38,7 @@ export class ElectionSafety {
     const key = `${String(group)}/${String(term)}`;
     const who = `${broker}#${String(life)}`;
     const known = this.#leaders.get(key);
-    holds(known === undefined || known === who, 'I3', 'a term must have at most one leader', {
+    assertInvariant(known === undefined || known === who, 'I3', 'a term must have at most one leader', {
       group,
       term,
       known,

@@ -1,6 +1,6 @@
 /** Checks that a consumer group's generation never decreases, even if its coordinator changes (I24). */
 
-import { holds } from './violation.js';
+import { assertInvariant } from './violation.js';
 
 export class GroupGenerations {
   /** Highest generation that any member has received, by consumer group. */
@@ -11,9 +11,14 @@ export class GroupGenerations {
   }
 
   /** Checks the generation in a join response. `before` is the highest generation known when the join started. */
-  told(group: string, before: number, generation: number): void {
+  joined(group: string, before: number, generation: number): void {
     const facts = { group, before, generation };
-    holds(generation >= before, 'I24', 'the generation of a consumer group must not decrease', facts);
+    assertInvariant(
+      generation >= before,
+      'I24',
+      'the generation of a consumer group must not decrease',
+      facts,
+    );
     this.#newest.set(group, Math.max(this.newest(group), generation));
   }
 }

@@ -1,6 +1,6 @@
 /** Checks that a group member's committed offset is neither lost nor overwritten by a fenced member (I26). */
 
-import { holds } from './violation.js';
+import { assertInvariant } from './violation.js';
 
 /** An offset commit from a group member. The offsets that one member process commits only increase. */
 export interface MemberCommit {
@@ -10,22 +10,22 @@ export interface MemberCommit {
   readonly offset: number;
 }
 
-interface Place {
+interface CommitHistory {
   /** Latest acknowledged commit. */
   newest: MemberCommit | undefined;
   /** Commits with an unknown outcome, which may be applied at any time or never. */
-  readonly unsure: MemberCommit[];
+  readonly unknownOutcome: MemberCommit[];
 }
 
 export class GroupOffsets {
   /** Commit history, keyed by "group/partition". */
-  readonly #places = new Map<string, Place>();
+  readonly #histories = new Map<string, CommitHistory>();
 
-  #at(group: string, partition: number): Place {
+  #at(group: string, partition: number): CommitHistory {
     const name = `${group}/${String(partition)}`;
-    const place = this.#places.get(name) ?? { newest: undefined, unsure: [] };
-    this.#places.set(name, place);
-    return place;
+    const history = this.#histories.get(name) ?? { newest: undefined, unknownOutcome: [] };
+    this.#histories.set(name, history);
+    return history;
   }
 
   /** Returns the latest acknowledged commit. Call this before starting a commit or an offset fetch. */
@@ -33,8 +33,8 @@ export class GroupOffsets {
     return this.#at(group, partition).newest;
   }
 
-  unsure(group: string, partition: number, commit: MemberCommit): void {
-    this.#at(group, partition).unsure.push(commit);
+  unknownOutcome(group: string, partition: number, commit: MemberCommit): void {
+    this.#at(group, partition).unknownOutcome.push(commit);
   }
 
   /** @param before Latest acknowledged commit at the time the member sent `commit`. */
@@ -46,9 +46,9 @@ export class GroupOffsets {
   ): void {
     const facts = { group, partition, before, commit };
     const isReplaced = before !== undefined && hasReplaced(before, commit);
-    holds(!isReplaced, 'I26', 'a commit from a fenced member must be rejected', facts);
-    const place = this.#at(group, partition);
-    if (place.newest === undefined || !hasReplaced(place.newest, commit)) place.newest = commit;
+    assertInvariant(!isReplaced, 'I26', 'a commit from a fenced member must be rejected', facts);
+    const history = this.#at(group, partition);
+    if (history.newest === undefined || !hasReplaced(history.newest, commit)) history.newest = commit;
   }
 
   /** @param before Latest acknowledged commit at the time the offset fetch started. */
@@ -56,19 +56,29 @@ export class GroupOffsets {
     group: string,
     partition: number,
     before: MemberCommit | undefined,
-    told: { readonly generation: number | undefined; readonly offset: number } | undefined,
+    fetched: { readonly generation: number | undefined; readonly offset: number } | undefined,
   ): void {
     if (before === undefined) return;
-    const facts = { group, partition, before, told };
-    holds(told !== undefined, 'I26', "a consumer group's committed offset must not be lost", facts);
-    const { generation = -1, offset } = told;
+    const facts = { group, partition, before, told: fetched };
+    assertInvariant(
+      fetched !== undefined,
+      'I26',
+      "a consumer group's committed offset must not be lost",
+      facts,
+    );
+    const { generation = -1, offset } = fetched;
     const isNewer =
       generation > before.generation || (generation === before.generation && offset >= before.offset);
     // A member's own earlier commit with an unknown outcome may be applied after its later commit.
-    const isOwn = this.#at(group, partition).unsure.some(
+    const isOwn = this.#at(group, partition).unknownOutcome.some(
       (each) => each.process === before.process && each.generation === generation && each.offset === offset,
     );
-    holds(isNewer || isOwn, 'I26', "a consumer group's committed offset must not move backwards", facts);
+    assertInvariant(
+      isNewer || isOwn,
+      'I26',
+      "a consumer group's committed offset must not move backwards",
+      facts,
+    );
   }
 }
 

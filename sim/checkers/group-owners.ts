@@ -1,6 +1,6 @@
 /** Checks that a partition is assigned to at most one member in each generation of a consumer group (I25). */
 
-import { holds } from './violation.js';
+import { assertInvariant } from './violation.js';
 
 export class GroupOwners {
   /** Partition owners, keyed by "group/generation/partition". */
@@ -10,13 +10,18 @@ export class GroupOwners {
    * @param owner The member ID, or the instance ID for a static member, because a restarted static member keeps its
    * assignment.
    */
-  told(group: string, generation: number, partitions: readonly number[], owner: string): void {
+  assigned(group: string, generation: number, partitions: readonly number[], owner: string): void {
     for (const partition of partitions) {
-      const place = [group, generation, partition].join('/');
-      const before = this.#owners.get(place) ?? owner;
+      const key = [group, generation, partition].join('/');
+      const before = this.#owners.get(key) ?? owner;
       const facts = { group, generation, partition, before, owner };
-      holds(before === owner, 'I25', 'a partition must have at most one owner in a generation', facts);
-      this.#owners.set(place, owner);
+      assertInvariant(
+        before === owner,
+        'I25',
+        'a partition must have at most one owner in a generation',
+        facts,
+      );
+      this.#owners.set(key, owner);
     }
   }
 }

@@ -6,15 +6,15 @@
 import type { ClusterState } from '../../src/cluster/cluster-state.js';
 import { isSettled } from '../../src/cluster/desired.js';
 import { preferredLeader } from '../../src/cluster/preferred.js';
-import { asGroupId, asLogIndex, type BrokerId, type Entry } from '../../src/raft/types.js';
+import { asRaftGroupId, asLogIndex, type BrokerId, type Entry } from '../../src/raft/types.js';
 import type { ReplicaView } from './replica-view.js';
-import { holds } from './violation.js';
+import { assertInvariant } from './violation.js';
 
 /** Maximum number of bytes in one log read. */
 const READ_BYTES = 1_000_000;
 
 /** Returns the reason why a Raft group has not converged, or undefined if it has. */
-export function unrest(
+export function convergenceFailure(
   group: number,
   replicas: readonly ReplicaView[],
   lost: ReadonlySet<BrokerId>,
@@ -33,7 +33,7 @@ export function unrest(
   const { membership } = leader.host.raft;
   const voters = membership.voters.filter((id) => !lost.has(id));
   const learners = membership.learners.filter((id) => !lost.has(id));
-  const members = thoseAtRest(replicas, lost);
+  const members = convergingReplicas(replicas, lost);
   const here = members.map(({ broker }) => broker);
   if (learners.length > 0) return `L2: ${name} still has learners: ${learners.join()}`;
   if (here.length !== voters.length || !voters.every((voter) => here.includes(voter)))
@@ -60,43 +60,43 @@ export function unrest(
  * Returns the replicas that are expected to converge. A reassignment to a broker with a lost disk never completes,
  * so the outgoing replica remains on its broker. In that case only the voters are returned.
  */
-export function thoseAtRest(
+export function convergingReplicas(
   replicas: readonly ReplicaView[],
   lost: ReadonlySet<BrokerId>,
 ): readonly ReplicaView[] {
   const membership = replicas.find(({ host }) => host.raft.leadsWithCommit)?.host.raft.membership;
-  const isHeldUp = membership?.learners.some((id) => lost.has(id)) === true;
-  return isHeldUp ? replicas.filter(({ broker }) => membership.voters.includes(broker)) : replicas;
+  const isBlocked = membership?.learners.some((id) => lost.has(id)) === true;
+  return isBlocked ? replicas.filter(({ broker }) => membership.voters.includes(broker)) : replicas;
 }
 
 /**
  * Returns the reason why the cluster metadata shows a Raft group's replica assignment as incomplete. Returns
  * undefined if the assignment is complete or a lost disk blocks it.
  */
-export function unsettled(
+export function assignmentFailure(
   group: number,
   state: ClusterState,
   lost: ReadonlySet<BrokerId>,
 ): string | undefined {
-  const { replicas = [], target = [], membership } = state.assignment(asGroupId(group)) ?? {};
+  const { replicas = [], target = [], membership } = state.assignment(asRaftGroupId(group)) ?? {};
   const concerned = [...replicas, ...target, ...(membership?.voters ?? state.clusterMembership.voters)];
-  if (concerned.some((id) => lost.has(id)) || isSettled(state, asGroupId(group))) return undefined;
-  const words = JSON.stringify(state.assignment(asGroupId(group)) ?? state.clusterMembership);
-  return `L2: the replica assignment of group ${String(group)} is incomplete: ${words}`;
+  if (concerned.some((id) => lost.has(id)) || isSettled(state, asRaftGroupId(group))) return undefined;
+  const assignmentJson = JSON.stringify(state.assignment(asRaftGroupId(group)) ?? state.clusterMembership);
+  return `L2: the replica assignment of group ${String(group)} is incomplete: ${assignmentJson}`;
 }
 
 /**
  * Returns a message if a Raft group is not led by its preferred leader (L8). Returns undefined if it is, or if the
  * preferred leader is not running or not active.
  */
-export function astray(
+export function preferredLeaderFailure(
   group: number,
   replicas: readonly ReplicaView[],
   state: ClusterState,
 ): string | undefined {
   const leader = replicas.find(({ host }) => host.raft.leadsWithCommit);
   if (leader === undefined) return undefined;
-  const preferred = preferredLeader(state, asGroupId(group), leader.host.raft.voters);
+  const preferred = preferredLeader(state, asRaftGroupId(group), leader.host.raft.voters);
   if (preferred === undefined || preferred === leader.broker) return undefined;
   const runs = replicas.some(({ broker }) => broker === preferred);
   if (!runs || state.brokers.get(preferred)?.status !== 'ACTIVE') return undefined;
@@ -116,7 +116,12 @@ export function checkEqual(group: number, replicas: readonly ReplicaView[]): voi
     const found = entriesOf(other).filter(({ index }) => index >= from);
     const at = expected.findIndex((entry, i) => !isEqual(entry, found[i]));
     const facts = { group, a: first.broker, b: other.broker, at, lengths: [expected.length, found.length] };
-    holds(at === -1 && found.length === expected.length, 'L2', 'replicas must have identical entries', facts);
+    assertInvariant(
+      at === -1 && found.length === expected.length,
+      'L2',
+      'replicas must have identical entries',
+      facts,
+    );
   }
 }
 

@@ -11,8 +11,8 @@ import { decodeRecordBatch } from '../../src/records/batch-decode.js';
 import { readBatchHeader } from '../../src/records/batch-header.js';
 import type { GroupLog } from '../../src/storage/raft-log/group-log.js';
 import type { ReplicaChange, ReplicaView } from './replica-view.js';
-import { holds } from './violation.js';
-import { DamagedSegmentError } from '../../src/storage/format/damaged-segment-error.js';
+import { assertInvariant } from './violation.js';
+import { CorruptSegmentError } from '../../src/storage/format/corrupt-segment-error.js';
 
 /** Name of the consumer group for which the standalone consumers commit offsets. */
 export const CONSUMER_GROUP = 'readers';
@@ -58,7 +58,7 @@ export class LogMatching {
     try {
       return log.entries(from, asLogIndex(log.lastIndex + 1), Number.MAX_SAFE_INTEGER);
     } catch (error) {
-      if (!(error instanceof DamagedSegmentError)) throw error;
+      if (!(error instanceof CorruptSegmentError)) throw error;
       const term = log.termAt(from);
       const known = this.entry(group, from, term);
       return known === undefined ? [] : [{ ...known, index: from, term }];
@@ -76,20 +76,28 @@ export class LogMatching {
       return;
     }
     const facts = { group, index, term, broker };
-    holds(
+    assertInvariant(
       known.previousTerm === previousTerm,
       'I9',
       'logs that match at an index must match at all earlier indexes',
       facts,
     );
     const isSame = known.kind === kind && equal(known.payload, payload);
-    const isLeft = isCompacted && mayBeLeftOf(known, entry);
-    holds(isSame || isLeft, 'I9', 'entries with the same index and term must be identical', facts);
+    const isCompactedCopy = isCompacted && isCompactedFrom(known, entry);
+    assertInvariant(
+      isSame || isCompactedCopy,
+      'I9',
+      'entries with the same index and term must be identical',
+      facts,
+    );
   }
 }
 
 /** Returns whether log compaction could have reduced `whole` to the given entry: a smaller batch or a no-op. */
-function mayBeLeftOf(whole: KnownEntry, { kind, payload }: Pick<KnownEntry, 'kind' | 'payload'>): boolean {
+function isCompactedFrom(
+  whole: KnownEntry,
+  { kind, payload }: Pick<KnownEntry, 'kind' | 'payload'>,
+): boolean {
   if (kind === ENTRY_KIND.NOOP) return whole.kind !== ENTRY_KIND.MEMBERSHIP;
   if (kind !== ENTRY_KIND.RECORD_BATCH || whole.kind !== kind) return false;
   const before = readBatchHeader(whole.payload);

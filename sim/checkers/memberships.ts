@@ -6,7 +6,7 @@
 
 import type { Committed, MembershipAt } from './committed.js';
 import type { ReplicaChange, ReplicaView } from './replica-view.js';
-import { holds } from './violation.js';
+import { assertInvariant } from './violation.js';
 
 export class Memberships {
   readonly #committed: Committed;
@@ -26,10 +26,10 @@ export class Memberships {
     const { group, broker, memberships, role, term } = view;
     const newest = memberships.at(-1);
     if (newest !== undefined) {
-      const { terms } = this.#committed.chain(group);
+      const { terms } = this.#committed.committedLog(group);
       const earlier = memberships.at(-2)?.index ?? 0;
       const facts = { group, broker, newest: newest.index, earlier, committed: terms.length - 1 };
-      holds(
+      assertInvariant(
         earlier < terms.length,
         'I11',
         'a membership change must wait until the previous one is committed',
@@ -38,7 +38,7 @@ export class Memberships {
       // Index 1 is exempt. The initial leader writes it, so no other leader can have proposed an earlier
       // membership.
       const isOwn = role === 'leader' && newest.term === term && newest.index > 1;
-      holds(
+      assertInvariant(
         !isOwn || (terms.at(-1) ?? 0) >= term,
         'I11',
         'a new leader must commit an entry in its term before it changes the membership',
@@ -53,11 +53,16 @@ export class Memberships {
     const votes = this.#votes.get(`${String(group)}/${String(term)}/${broker}`) ?? new Set([broker]);
     const known = this.#committed.membershipsOf(view).slice(-2);
     // The initial leader needs no vote messages, because every replica is created with a vote for it in term 1.
-    const isFounder = ({ index, voters }: MembershipAt): boolean =>
+    const isInitialLeader = ({ index, voters }: MembershipAt): boolean =>
       term === 1 && index === 0 && voters[0] === broker;
     const wins = ({ voters }: MembershipAt): boolean =>
       2 * voters.filter((voter) => votes.has(voter)).length > voters.length;
     const facts = { group, term, broker, votes: [...votes], known };
-    holds(known.some(isFounder) || known.some(wins), 'I12', 'a leader must have votes from a quorum', facts);
+    assertInvariant(
+      known.some(isInitialLeader) || known.some(wins),
+      'I12',
+      'a leader must have votes from a quorum',
+      facts,
+    );
   }
 }

@@ -1,26 +1,26 @@
 /** Inspects a broker's replicas after each event on that broker, and passes the changes to the checkers. */
 
 import type { Broker } from '../../src/broker/broker.js';
-import { configInForce, isCompacted } from '../../src/cluster/topic-config.js';
+import { effectiveTopicConfig, isCompacted } from '../../src/cluster/topic-config.js';
 import type { Message } from '../../src/raft/messages.js';
-import { asGroupId, type BrokerId, type GroupId } from '../../src/raft/types.js';
+import { asRaftGroupId, type BrokerId, type RaftGroupId } from '../../src/raft/types.js';
 import type { RecoveredGroup } from '../../src/storage/journal/journal-replay.js';
-import type { SimDisk } from '../disk.js';
-import type { SimProcess } from '../process.js';
+import type { SimDisk } from '../runtime/disk.js';
+import type { SimProcess } from '../runtime/process.js';
 import { Committed } from './committed.js';
 import { checkDrain } from './drains.js';
 import { ElectionSafety } from './election-safety.js';
 import { FailoverTimes } from './failover-times.js';
 import { LogMatching } from './log-matching.js';
-import { checkPointers } from './pointers.js';
+import { checkIndexOrder } from './index-order.js';
 import { Probes } from './probes.js';
-import { Promises } from './promises.js';
+import { Durability } from './durability.js';
 import { Memberships } from './memberships.js';
 import { newView, refresh, type ReplicaView } from './replica-view.js';
 import { StateMachines } from './state-machines.js';
 import type { SyncedDisk } from './synced-disks.js';
-import { ToldLeaderships } from './told-leaderships.js';
-import { holds } from './violation.js';
+import { LeadershipHistoryChecker } from './leadership-history.js';
+import { assertInvariant } from './violation.js';
 
 export class Observer {
   readonly entries = new LogMatching();
@@ -29,12 +29,12 @@ export class Observer {
     this.failovers.committed(group, term),
   );
   readonly elections = new ElectionSafety(this.committed);
-  readonly told = new ToldLeaderships(this.elections);
+  readonly leadershipHistory = new LeadershipHistoryChecker(this.elections);
   readonly #memberships = new Memberships(this.committed);
-  readonly #promises = new Promises();
+  readonly #durability = new Durability();
   readonly probes = new Probes();
   readonly machines = new StateMachines(this.committed);
-  readonly #views = new Map<BrokerId, Map<GroupId, ReplicaView>>();
+  readonly #views = new Map<BrokerId, Map<RaftGroupId, ReplicaView>>();
   /** Every disk that a broker has used, with its incarnation. */
   readonly #disks = new Map<SimDisk, { readonly broker: BrokerId; readonly incarnation: string }>();
   readonly #initial = new Map<number, readonly BrokerId[]>();
@@ -73,14 +73,14 @@ export class Observer {
   replicasOf(group: number): readonly ReplicaView[] {
     const found: ReplicaView[] = [];
     for (const views of this.#views.values()) {
-      const view = views.get(asGroupId(group));
+      const view = views.get(asRaftGroupId(group));
       if (view !== undefined) found.push(view);
     }
     return found;
   }
 
-  sent(process: SimProcess, group: GroupId, message: Message): void {
-    this.#promises.sent(process, group, message, this.#registered.has(process.incarnation));
+  sent(process: SimProcess, group: RaftGroupId, message: Message): void {
+    this.#durability.sent(process, group, message, this.#registered.has(process.incarnation));
     if (message.kind === 'voteReply' && message.granted && !message.preVote) {
       this.#memberships.voted(group, message.requestedTerm, message.to, process.id);
     }
@@ -89,38 +89,38 @@ export class Observer {
       const raft = this.#views.get(process.id)?.get(group)?.host.raft;
       const progress = raft?.term === message.term ? raft.progress.get(message.to) : undefined;
       const terms = this.#views.get(message.to)?.get(group)?.terms ?? [];
-      if (progress !== undefined) this.probes.asked(group, message, progress, new Set(terms).size);
+      if (progress !== undefined) this.probes.appendSent(group, message, progress, new Set(terms).size);
     }
   }
 
   died(process: SimProcess): void {
     if (process.broker === undefined) return;
     const views = [...this.viewsOf(process.id)];
-    this.#promises.died(process, views);
+    this.#durability.died(process, views);
     this.failovers.died(views);
   }
 
   lost(broker: BrokerId): void {
-    this.#promises.wiped(broker);
+    this.#durability.wiped(broker);
     this.#views.delete(broker);
   }
 
-  recovered(process: SimProcess, groups: ReadonlyMap<GroupId, RecoveredGroup>): void {
+  recovered(process: SimProcess, groups: ReadonlyMap<RaftGroupId, RecoveredGroup>): void {
     const { id: broker, incarnation } = process;
     this.#disks.set(process.options.disk, { broker, incarnation });
-    this.#promises.recovered(process, groups);
+    this.#durability.recovered(process, groups);
     this.#views.delete(process.id);
   }
 
-  look(process: SimProcess): void {
+  inspect(process: SimProcess): void {
     const { broker, id } = process;
     if (broker === undefined) return;
-    const views = this.#views.get(id) ?? new Map<GroupId, ReplicaView>();
+    const views = this.#views.get(id) ?? new Map<RaftGroupId, ReplicaView>();
     this.#views.set(id, views);
     const { state } = broker.cluster;
     for (let number = 0; number < state.nextGroup; number++) {
-      const group = asGroupId(number);
-      const host = broker.group(group);
+      const group = asRaftGroupId(number);
+      const host = broker.raftGroup(group);
       let view = views.get(group);
       if (view !== undefined && view.host !== host) {
         views.delete(group);
@@ -134,24 +134,29 @@ export class Observer {
         const registered = (other: BrokerId): string =>
           broker.cluster.state.brokers.get(other)?.incarnation ?? '';
         const config = state.topics.get(assignment?.topic ?? '')?.config;
-        const compacts = config !== undefined && isCompacted(configInForce(config));
-        view = newView(id, process.options.life, host, compacts, registered);
+        const compacts = config !== undefined && isCompacted(effectiveTopicConfig(config));
+        view = newView(id, process.options.bootCount, host, compacts, registered);
         views.set(group, view);
       }
-      this.#look(process, view);
+      this.#inspectReplica(process, view);
     }
   }
 
   /** Handles the deletion of a replica and its data. A voter's replica may be deleted only with its topic (B5). */
-  #dropped(broker: BrokerId, group: GroupId, isDeleted: boolean): void {
+  #dropped(broker: BrokerId, group: RaftGroupId, isDeleted: boolean): void {
     if (isDeleted) this.#deleted.add(group);
-    this.#promises.dropped(broker, group);
-    const voters = this.committed.chain(group).memberships.at(-1)?.voters ?? [];
+    this.#durability.dropped(broker, group);
+    const voters = this.committed.committedLog(group).memberships.at(-1)?.voters ?? [];
     const facts = { group, broker, voters };
-    holds(isDeleted || !voters.includes(broker), 'I2', "a voter's replica must not be deleted", facts);
+    assertInvariant(
+      isDeleted || !voters.includes(broker),
+      'I2',
+      "a voter's replica must not be deleted",
+      facts,
+    );
   }
 
-  #look(process: SimProcess, view: ReplicaView): void {
+  #inspectReplica(process: SimProcess, view: ReplicaView): void {
     const appliedBefore = view.applied;
     const change = refresh(view);
     if (change === undefined) return;
@@ -161,12 +166,12 @@ export class Observer {
     this.elections.check(change);
     const { before } = change;
     const log = process.broker?.replica(view.group)?.log;
-    checkPointers(view, log);
+    checkIndexOrder(view, log);
     if (view.applied > appliedBefore && process.broker !== undefined) {
       this.machines.check(view, process.broker);
       if (Number(view.group) === 0) {
-        this.#noteDisks(process.broker);
-        this.told.check(process.id, process.broker.cluster.state.leadership);
+        this.#recordIncarnations(process.broker);
+        this.leadershipHistory.check(process.id, process.broker.cluster.state.leadership);
       }
     }
     if (view.role === 'leader') this.failovers.led(view.group, view.term);
@@ -175,7 +180,7 @@ export class Observer {
     this.#onChange(process, view, before.role);
   }
 
-  #noteDisks({ cluster: { state } }: Broker): void {
+  #recordIncarnations({ cluster: { state } }: Broker): void {
     for (const { incarnation } of state.brokers.values()) this.#registered.add(incarnation);
   }
 }

@@ -5,15 +5,15 @@
 
 import type { Append } from '../../src/raft/messages.js';
 import type { Progress } from '../../src/raft/progress.js';
-import { holds } from './violation.js';
+import { assertInvariant } from './violation.js';
 
 /** Number of probes allowed in addition to one for each term in the two logs. */
-const PLACES_MORE = 3;
+const EXTRA_PROBES = 3;
 
 /** One backward search through the leader's log for a follower's match index. */
 interface Search {
   /** Log indexes probed so far, in descending order. A retried probe is recorded only once. */
-  readonly places: number[];
+  readonly indexes: number[];
   distinctTerms: number;
 }
 
@@ -27,28 +27,28 @@ interface Search {
 export class Probes {
   readonly #searches = new WeakMap<Readonly<Progress>, Search>();
   /** Highest number of probes in any one search, excluding its first probe. */
-  most = 0;
+  probesMax = 0;
 
   /** @param distinctTerms Number of terms in the follower's log. Each term in either log may cost one probe. */
-  asked(group: number, append: Append, progress: Readonly<Progress>, distinctTerms: number): void {
+  appendSent(group: number, append: Append, progress: Readonly<Progress>, distinctTerms: number): void {
     if (progress.state !== 'probe') {
       this.#searches.delete(progress);
       return;
     }
-    const { from, to, term, prevLogIndex: place } = append;
+    const { from, to, term, prevLogIndex: index } = append;
     let search = this.#searches.get(progress);
-    const last = search?.places.at(-1);
-    if (last === place) return;
+    const last = search?.indexes.at(-1);
+    if (last === index) return;
     // A search only moves backwards, so a probe at a higher index starts a new search.
-    if (search === undefined || (last !== undefined && place > last)) search = { places: [], distinctTerms };
+    if (search === undefined || (last !== undefined && index > last)) search = { indexes: [], distinctTerms };
     this.#searches.set(progress, search);
-    search.places.push(place);
+    search.indexes.push(index);
     search.distinctTerms = Math.max(search.distinctTerms, distinctTerms);
-    const refused = search.places.length - 1;
-    if (refused > this.most) this.most = refused;
-    const facts = { group, from, to, term, places: search.places, distinctTerms: search.distinctTerms };
-    holds(
-      refused <= 2 * search.distinctTerms + PLACES_MORE,
+    const rejected = search.indexes.length - 1;
+    if (rejected > this.probesMax) this.probesMax = rejected;
+    const facts = { group, from, to, term, places: search.indexes, distinctTerms: search.distinctTerms };
+    assertInvariant(
+      rejected <= 2 * search.distinctTerms + EXTRA_PROBES,
       'L4',
       'a leader must backtrack by term, not by entry, when it probes a follower',
       facts,

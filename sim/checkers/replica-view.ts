@@ -2,7 +2,7 @@
 
 import type { RaftGroup } from '../../src/broker/multiraft/raft-group.js';
 import type { Role } from '../../src/raft/state.js';
-import { asLogIndex, type BrokerId, type GroupId } from '../../src/raft/types.js';
+import { asLogIndex, type BrokerId, type RaftGroupId } from '../../src/raft/types.js';
 
 export interface LoggedMembership {
   readonly index: number;
@@ -13,7 +13,7 @@ export interface LoggedMembership {
 export interface ReplicaView {
   readonly broker: BrokerId;
   readonly life: number;
-  readonly group: GroupId;
+  readonly group: RaftGroupId;
   readonly host: RaftGroup;
   /** Whether the topic is compacted, in which case the log cleaner may have removed records from entries. */
   readonly isCompacted: boolean;

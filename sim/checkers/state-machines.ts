@@ -13,7 +13,7 @@ import type { Snapshot } from '../../src/raft/log.js';
 import type { Committed } from './committed.js';
 import { CONSUMER_GROUP } from './log-matching.js';
 import type { ReplicaView } from './replica-view.js';
-import { holds } from './violation.js';
+import { assertInvariant } from './violation.js';
 
 export class StateMachines {
   readonly #committed: Committed;
@@ -34,7 +34,7 @@ export class StateMachines {
     const log = broker.replica(group)?.log;
     const effect = this.#effectOf(view, log);
     if (log !== undefined) {
-      const { states } = this.#committed.chain(group);
+      const { states } = this.#committed.committedLog(group);
       const expected = states[applied];
       const effects = states[effect];
       // The commit index can be ahead of the entries that this checker has seen.
@@ -48,9 +48,14 @@ export class StateMachines {
       const start = Math.min(effects.start, here.end);
       // A lagging replica of a compacted topic may lack the latest batches and the state of their producers.
       const isEnd = view.isCompacted ? here.end <= expected.end : here.end === expected.end;
-      holds(isEnd, 'I17', 'the high watermark must match the committed log', facts);
-      holds(here.start === start, 'I17', 'the log start offset must match the committed log', facts);
-      holds(
+      assertInvariant(isEnd, 'I17', 'the high watermark must match the committed log', facts);
+      assertInvariant(
+        here.start === start,
+        'I17',
+        'the log start offset must match the committed log',
+        facts,
+      );
+      assertInvariant(
         here.offset === effects.offset,
         'I17',
         'the committed offset must match the committed log',
@@ -67,18 +72,23 @@ export class StateMachines {
       if (effect > this.#newest) this.#newest = effect;
     } else {
       const facts = { group, applied, effect, broker: id, known, here };
-      holds(known === here, 'I17', 'replicas with the same log must have the same cluster metadata', facts);
+      assertInvariant(
+        known === here,
+        'I17',
+        'replicas with the same log must have the same cluster metadata',
+        facts,
+      );
     }
   }
 
   #checkProducers({ group, broker }: ReplicaView, effect: number, { producers }: PartitionLog): void {
-    const here = printed(producers.committed);
+    const here = summarizeProducers(producers.committed);
     const byEffect = this.#producers.get(group) ?? new Map<number, string>();
     this.#producers.set(group, byEffect);
     const known = byEffect.get(effect);
     if (known === undefined) byEffect.set(effect, here);
     else
-      holds(known === here, 'I17', 'replicas with the same log must have the same producer state', {
+      assertInvariant(known === here, 'I17', 'replicas with the same log must have the same producer state', {
         group,
         effect,
         broker,
@@ -114,7 +124,7 @@ export class StateMachines {
  * Summarizes producer state as each producer's ID, epoch and last batch. The summary is short because one is stored
  * for every log index.
  */
-function printed(producers: ReadonlyMap<number, ProducerWindow>): string {
+function summarizeProducers(producers: ReadonlyMap<number, ProducerWindow>): string {
   return [...producers]
     .map(([id, { epoch, batches }]) => {
       const last = batches.at(-1);

@@ -1,6 +1,6 @@
 /** Synced contents of the disks that brokers have used, including lost disks. */
 
-import type { DurableImage } from '../durable-image.js';
+import type { DurableImage } from '../runtime/durable-image.js';
 
 export interface SyncedDisk {
   readonly broker: string;

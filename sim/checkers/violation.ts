@@ -11,7 +11,7 @@ export class Violation extends Error {
   }
 }
 
-export function holds(
+export function assertInvariant(
   condition: boolean,
   invariant: string,
   message: string,

@@ -4,20 +4,25 @@
  */
 
 import { BellwetherError } from '../../src/errors/bellwether-error.js';
-import { isRefusal, type Joined, type MemberRef, type Refusal } from '../../src/groups/membership.js';
+import {
+  isGroupRejection,
+  type JoinResult,
+  type MemberRef,
+  type GroupRejection,
+} from '../../src/groups/membership.js';
 import { encodeSubscription } from '../../src/groups/consumer-protocol.js';
 import type { BrokerId } from '../../src/raft/types.js';
 import { decodeUtf8, encodeUtf8 } from '../../src/records/utf8.js';
 import type { Serve } from '../client-port.js';
 import { TOPIC } from '../producers.js';
 import {
-  ask,
-  type CommitFate,
+  tryCall,
+  type CommitOutcome,
   coordinatorOf,
-  fateOf,
+  outcomeOf,
   type GroupMember,
   type MemberContext,
-  type Share,
+  type MemberAssignment,
 } from './group-member.js';
 
 const SESSION_MS = 800;
@@ -25,7 +30,7 @@ const REBALANCE_MS = 1_500;
 /** Timeout for a join, which waits for all other members and for the new generation to be stored. */
 const JOIN_MS_MAX = 12_000;
 /** Interval between checks that the coordinator is still up. */
-const LOOK_MS = 20;
+const POLL_INTERVAL_MS = 20;
 const COMMIT_TIMEOUT_MS = 1_000;
 
 export class ClassicMember implements GroupMember {
@@ -41,7 +46,7 @@ export class ClassicMember implements GroupMember {
     this.#partitions = partitions;
   }
 
-  async join(): Promise<Share | undefined> {
+  async join(): Promise<MemberAssignment | undefined> {
     const { group, instanceId, checks } = this.#context;
     const coordinator = await coordinatorOf(this.#context);
     if (coordinator === undefined) return undefined;
@@ -67,17 +72,17 @@ export class ClassicMember implements GroupMember {
       ),
     );
     if (joined === undefined) return undefined;
-    if (isRefusal(joined)) {
-      this.#refused(joined);
+    if (isGroupRejection(joined)) {
+      this.#onRejected(joined);
       return undefined;
     }
-    checks.generations.told(group, before, joined.generation);
+    checks.generations.joined(group, before, joined.generation);
     this.#memberId = joined.memberId;
     this.#generation = joined.generation;
     return this.#sync(joined);
   }
 
-  async #sync(joined: Joined): Promise<Share | undefined> {
+  async #sync(joined: JoinResult): Promise<MemberAssignment | undefined> {
     const { group, instanceId, checks } = this.#context;
     const { generation, memberId } = joined;
     const assignments = this.#assign(joined);
@@ -85,18 +90,18 @@ export class ClassicMember implements GroupMember {
       service.syncGroup(caller, { group, ...this.#ref, assignments }, options),
     );
     if (synced === undefined) return undefined;
-    if (isRefusal(synced)) {
-      this.#refused(synced);
+    if (isGroupRejection(synced)) {
+      this.#onRejected(synced);
       return undefined;
     }
     const text = decodeUtf8(synced.assignment);
     const partitions = text === '' ? [] : text.split(' ').map(Number);
-    checks.owners.told(group, generation, partitions, instanceId ?? memberId);
+    checks.owners.assigned(group, generation, partitions, instanceId ?? memberId);
     return { generation, partitions };
   }
 
   /** Computes the group leader's round-robin assignment. The starting member rotates with each generation. */
-  #assign({ members, generation }: Joined): { memberId: string; assignment: Uint8Array }[] {
+  #assign({ members, generation }: JoinResult): { memberId: string; assignment: Uint8Array }[] {
     const all = Array.from({ length: this.#partitions }, (_, partition) => partition);
     return members.map(({ memberId }, nth) => {
       const own = all.filter((partition) => (partition + generation) % members.length === nth);
@@ -104,18 +109,18 @@ export class ClassicMember implements GroupMember {
     });
   }
 
-  async stay(): Promise<boolean> {
+  async heartbeat(): Promise<boolean> {
     const { group } = this.#context;
-    const answer = await ask(this.#context, this.#coordinator, async (service, caller, options) => ({
+    const response = await tryCall(this.#context, this.#coordinator, async (service, caller, options) => ({
       refusal: await service.heartbeatGroup(caller, { group, ...this.#ref }, options),
     }));
     // If the heartbeat fails, rejoin, which looks up the coordinator again.
-    if (answer === undefined) return false;
-    if (answer.refusal !== undefined) this.#refused(answer.refusal);
-    return answer.refusal === undefined;
+    if (response === undefined) return false;
+    if (response.refusal !== undefined) this.#onRejected(response.refusal);
+    return response.refusal === undefined;
   }
 
-  async commit({ generation }: Share, partition: number, offset: number): Promise<CommitFate> {
+  async commit({ generation }: MemberAssignment, partition: number, offset: number): Promise<CommitOutcome> {
     const { group, port } = this.#context;
     const member = { ...this.#ref, generation };
     const offsets = [{ topic: TOPIC, partition, offset }];
@@ -123,11 +128,11 @@ export class ClassicMember implements GroupMember {
       const outcome = await port.call(this.#coordinator, COMMIT_TIMEOUT_MS, (service, caller, options) =>
         service.commitAsMember(caller, { group, member, offsets }, options),
       );
-      if (isRefusal(outcome)) return 'refused';
+      if (isGroupRejection(outcome)) return 'refused';
       const [error] = outcome;
-      return error === undefined ? 'stored' : fateOf(error);
+      return error === undefined ? 'stored' : outcomeOf(error);
     } catch (error) {
-      return fateOf(error);
+      return outcomeOf(error);
     }
   }
 
@@ -135,7 +140,7 @@ export class ClassicMember implements GroupMember {
     const { group } = this.#context;
     const members = [this.#ref];
     if (this.#memberId === '') return;
-    await ask(this.#context, this.#coordinator, (service, caller, options) =>
+    await tryCall(this.#context, this.#coordinator, (service, caller, options) =>
       service.leaveGroup(caller, { group, members }, options),
     );
   }
@@ -148,7 +153,7 @@ export class ClassicMember implements GroupMember {
     return { memberId: this.#memberId, generation: this.#generation, instanceId };
   }
 
-  #refused({ refusal, memberId = '' }: Refusal): void {
+  #onRejected({ refusal, memberId = '' }: GroupRejection): void {
     if (refusal === 'memberIdRequired') this.#memberId = memberId;
     if (refusal === 'unknownMember' || refusal === 'fencedInstance') this.#memberId = '';
   }
@@ -159,15 +164,15 @@ export class ClassicMember implements GroupMember {
   async #wait<T>(serve: Serve<T>): Promise<T | undefined> {
     const { port } = this.#context;
     const isUp = port.connect(this.#coordinator);
-    let isAnswered = false;
-    const answer = port.call(this.#coordinator, JOIN_MS_MAX, serve).finally(() => {
-      isAnswered = true;
+    let hasResponse = false;
+    const response = port.call(this.#coordinator, JOIN_MS_MAX, serve).finally(() => {
+      hasResponse = true;
     });
-    answer.catch(() => undefined);
-    while (!isAnswered && isUp()) await port.sleep(LOOK_MS);
-    if (!isAnswered) return undefined;
+    response.catch(() => undefined);
+    while (!hasResponse && isUp()) await port.sleep(POLL_INTERVAL_MS);
+    if (!hasResponse) return undefined;
     try {
-      return await answer;
+      return await response;
     } catch (error) {
       if (!(error instanceof BellwetherError)) throw error;
       return undefined;

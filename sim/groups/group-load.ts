@@ -6,11 +6,11 @@
 import { GroupGenerations } from '../checkers/group-generations.js';
 import { GroupOffsets } from '../checkers/group-offsets.js';
 import { GroupOwners } from '../checkers/group-owners.js';
-import { holds } from '../checkers/violation.js';
+import { assertInvariant } from '../checkers/violation.js';
 import type { Clients } from '../clients.js';
 import { TOPIC } from '../producers.js';
 import { ClassicMember } from './classic-member.js';
-import { ask, type GroupMember, type MemberContext, type Share } from './group-member.js';
+import { tryCall, type GroupMember, type MemberContext, type MemberAssignment } from './group-member.js';
 import { StreamMember } from './stream-member.js';
 
 const MEMBERS_OF_GROUP = 3;
@@ -36,27 +36,27 @@ const SETTLE_MS_MAX = 15_000;
  * Maximum number of attempts to fetch a committed offset at the end of a run. Each attempt goes to a random broker,
  * and one broker may be permanently down.
  */
-const QUESTIONS_MAX = 20;
+const OFFSET_FETCH_ATTEMPTS_MAX = 20;
 
 /** A position in a consumer group, which successive member processes occupy. */
-interface Place extends MemberContext {
+interface MemberSlot extends MemberContext {
   readonly reader: number;
   readonly newMember: () => GroupMember;
   /** Assignment of the current member process. */
-  share: Share | undefined;
+  assignment: MemberAssignment | undefined;
 }
 
 /** A period during which members run: the fault phase or the final check. */
-interface Season {
+interface Phase {
   /** Whether member crashes and hangs are disabled. */
   readonly isCalm: boolean;
   isOver: boolean;
 }
 
 /** One process of a group member. */
-interface Life {
-  readonly place: Place;
-  readonly season: Season;
+interface MemberProcess {
+  readonly slot: MemberSlot;
+  readonly phase: Phase;
   readonly member: GroupMember;
   /** Sequence number of this process among all member processes. */
   readonly number: number;
@@ -66,16 +66,16 @@ interface Life {
 export type GroupOptions = Omit<MemberContext, 'group' | 'instanceId' | 'checks'> & {
   readonly partitions: number;
   readonly clients: Clients;
-  readonly onDefect: (error: unknown) => void;
+  readonly onInternalError: (error: unknown) => void;
 };
 
 export class GroupLoad {
   /** Number of acknowledged offset commits. */
   commits = 0;
   readonly #options: GroupOptions;
-  readonly #places: readonly Place[];
-  #lives = 0;
-  #season: Season = { isCalm: true, isOver: true };
+  readonly #slots: readonly MemberSlot[];
+  #processCount = 0;
+  #phase: Phase = { isCalm: true, isOver: true };
 
   constructor(options: GroupOptions) {
     this.#options = options;
@@ -92,12 +92,12 @@ export class GroupLoad {
       const group = isClassic ? 'classic' : 'streams';
       return { group, instanceId, port, random, brokers, checks, isClassic };
     });
-    this.#places = contexts.map((context, nth): Place => ({
+    this.#slots = contexts.map((context, nth): MemberSlot => ({
       ...context,
       reader: FIRST_READER + nth,
       newMember: () =>
         context.isClassic ? new ClassicMember(context, partitions) : new StreamMember(context),
-      share: undefined,
+      assignment: undefined,
     }));
   }
 
@@ -106,7 +106,7 @@ export class GroupLoad {
   }
 
   stop(): void {
-    this.#season.isOver = true;
+    this.#phase.isOver = true;
   }
 
   /**
@@ -117,38 +117,45 @@ export class GroupLoad {
     this.#begin(true);
     await run(SETTLE_MS_MAX, () => this.#unsettled === undefined);
     const group = this.#unsettled;
-    const shares = this.#places.map((place) => ({ group: place.group, share: place.share }));
-    holds(group === undefined, 'L3', 'a consumer group must assign all partitions', { group, shares });
+    const assignments = this.#slots.map((slot) => ({ group: slot.group, share: slot.assignment }));
+    assertInvariant(group === undefined, 'L3', 'a consumer group must assign all partitions', {
+      group,
+      shares: assignments,
+    });
     this.stop();
-    let left = this.#places.length;
-    for (const place of this.#places) {
-      this.#spawn(this.#checkCommitted(place).then(() => void (left -= 1)));
+    let left = this.#slots.length;
+    for (const slot of this.#slots) {
+      this.#spawn(this.#checkCommitted(slot).then(() => void (left -= 1)));
     }
     await run(SETTLE_MS_MAX, () => left === 0);
-    holds(left === 0, 'L3', "a consumer group's committed offsets must be readable", { left });
+    assertInvariant(left === 0, 'L3', "a consumer group's committed offsets must be readable", { left });
   }
 
   /** Name of a consumer group that has not yet assigned all partitions in one generation, if there is one. */
   get #unsettled(): string | undefined {
     const all = Array.from({ length: this.#options.partitions }, (_, partition) => partition);
-    for (const { group } of this.#places) {
-      const shares = this.#places.filter((place) => place.group === group).map(({ share }) => share);
-      const isOneGeneration = shares.every((share) => share?.generation === shares[0]?.generation);
-      const owned = shares.flatMap((share) => share?.partitions ?? []).sort((a, b) => a - b);
+    for (const { group } of this.#slots) {
+      const assignments = this.#slots
+        .filter((slot) => slot.group === group)
+        .map(({ assignment }) => assignment);
+      const isOneGeneration = assignments.every(
+        (assignment) => assignment?.generation === assignments[0]?.generation,
+      );
+      const owned = assignments.flatMap((assignment) => assignment?.partitions ?? []).sort((a, b) => a - b);
       if (!isOneGeneration || owned.join() !== all.join()) return group;
     }
     return undefined;
   }
 
-  #begin(isCalm: boolean): Season {
-    const season = { isCalm, isOver: false };
-    this.#season = season;
-    for (const place of this.#places) this.#spawn(this.#occupy(place, season));
-    return season;
+  #begin(isCalm: boolean): Phase {
+    const phase = { isCalm, isOver: false };
+    this.#phase = phase;
+    for (const slot of this.#slots) this.#spawn(this.#occupy(slot, phase));
+    return phase;
   }
 
   #spawn(loop: Promise<void>): void {
-    loop.catch(this.#options.onDefect);
+    loop.catch(this.#options.onInternalError);
   }
 
   #pause(meanMs: number): Promise<void> {
@@ -156,80 +163,84 @@ export class GroupLoad {
     return port.sleep(random.exponential(meanMs));
   }
 
-  async #occupy(place: Place, season: Season): Promise<void> {
-    while (!season.isOver) {
+  async #occupy(slot: MemberSlot, phase: Phase): Promise<void> {
+    while (!phase.isOver) {
       await this.#pause(STEP_MS);
-      await this.#live(place, season);
+      await this.#runMember(slot, phase);
     }
   }
 
-  async #live(place: Place, season: Season): Promise<void> {
+  async #runMember(slot: MemberSlot, phase: Phase): Promise<void> {
     const { port, random } = this.#options;
-    const member = place.newMember();
-    this.#lives += 1;
+    const member = slot.newMember();
+    this.#processCount += 1;
     const endMs = port.nowMs + random.exponential(LIFE_MS);
-    const life: Life = { place, season, member, number: this.#lives, endMs };
-    while (this.#goesOn(life)) {
-      const share = await member.join();
-      if (share === undefined) {
+    const memberProcess: MemberProcess = { slot, phase, member, number: this.#processCount, endMs };
+    while (this.#isRunning(memberProcess)) {
+      const assignment = await member.join();
+      if (assignment === undefined) {
         await this.#pause(STEP_MS);
         continue;
       }
-      place.share = share;
-      await this.#work(life, share);
-      if (place.share === share) place.share = undefined;
+      slot.assignment = assignment;
+      await this.#work(memberProcess, assignment);
+      if (slot.assignment === assignment) slot.assignment = undefined;
     }
     if (random.chance(DEATH_CHANCE)) member.die();
     else await member.leave();
   }
 
-  #goesOn({ season, endMs }: Life): boolean {
-    return !season.isOver && (season.isCalm || this.#options.port.nowMs < endMs);
+  #isRunning({ phase, endMs }: MemberProcess): boolean {
+    return !phase.isOver && (phase.isCalm || this.#options.port.nowMs < endMs);
   }
 
   /** Consumes the assigned partitions until the member has to rejoin or exits. */
-  async #work(life: Life, share: Share): Promise<void> {
+  async #work(memberProcess: MemberProcess, assignment: MemberAssignment): Promise<void> {
     const positions = new Map<number, number>();
-    while (this.#goesOn(life)) {
+    while (this.#isRunning(memberProcess)) {
       await this.#pause(STEP_MS);
-      if (share.partitions.length > 0) await this.#handle(life, share, positions);
-      if (!(await life.member.stay())) return;
+      if (assignment.partitions.length > 0) await this.#handle(memberProcess, assignment, positions);
+      if (!(await memberProcess.member.heartbeat())) return;
     }
   }
 
   /** Fetches the next records from one assigned partition and commits the new position. */
-  async #handle(life: Life, share: Share, positions: Map<number, number>): Promise<void> {
+  async #handle(
+    memberProcess: MemberProcess,
+    assignment: MemberAssignment,
+    positions: Map<number, number>,
+  ): Promise<void> {
     const { clients, random } = this.#options;
-    const { reader } = life.place;
-    const partition = random.pick(share.partitions);
+    const { reader } = memberProcess.slot;
+    const partition = random.pick(assignment.partitions);
     let from = positions.get(partition);
     if (from === undefined) {
-      from = await this.#committed(life.place, partition);
+      from = await this.#committed(memberProcess.slot, partition);
       if (from === undefined) return;
       clients.assign(reader, partition);
     }
     const next = await clients.poll(reader, partition, from);
     positions.set(partition, next);
     if (next === from) return;
-    if (!life.season.isCalm && random.chance(HANG_CHANCE)) await this.#pause(HANG_MS);
-    const commit = (): Promise<void> => this.#commit(life, share, partition, next);
+    if (!memberProcess.phase.isCalm && random.chance(HANG_CHANCE)) await this.#pause(HANG_MS);
+    const commit = (): Promise<void> => this.#commit(memberProcess, assignment, partition, next);
     // Delay the last commit of an exiting process, so that it can arrive after the process has been replaced.
-    if (this.#goesOn(life)) await commit();
+    if (this.#isRunning(memberProcess)) await commit();
     else this.#spawn(this.#pause(LATE_MS).then(commit));
   }
 
   async #commit(
-    { place, member, number: process }: Life,
-    share: Share,
+    { slot, member, number: process }: MemberProcess,
+    assignment: MemberAssignment,
     partition: number,
     offset: number,
   ): Promise<void> {
-    const { group, checks } = place;
-    const commit = { generation: share.generation, process, offset };
+    const { group, checks } = slot;
+    const commit = { generation: assignment.generation, process, offset };
     const before = checks.offsets.newest(group, partition);
-    const fate = await member.commit(share, partition, offset);
-    if (fate === 'unsure') checks.offsets.unsure(group, partition, commit);
-    if (fate !== 'stored') return;
+    const outcome = await member.commit(assignment, partition, offset);
+    if (outcome === 'unsure') checks.offsets.unknownOutcome(group, partition, commit);
+    if (outcome !== 'stored') return;
     checks.offsets.acknowledged(group, partition, before, commit);
     this.commits += 1;
   }
@@ -238,11 +249,11 @@ export class GroupLoad {
    * Fetches and checks the group's committed offset, which defaults to 0. Resolves with undefined if the request
    * fails.
    */
-  async #committed(place: Place, partition: number): Promise<number | undefined> {
-    const { group, checks, random, brokers } = place;
+  async #committed(slot: MemberSlot, partition: number): Promise<number | undefined> {
+    const { group, checks, random, brokers } = slot;
     const before = checks.offsets.newest(group, partition);
     const partitions = [{ topic: TOPIC, partition }];
-    const found = await ask(place, random.pick(brokers), (service, caller, options) =>
+    const found = await tryCall(slot, random.pick(brokers), (service, caller, options) =>
       service.fetchOffsets(caller, { group, partitions }, options),
     );
     if (found === undefined) return undefined;
@@ -250,12 +261,17 @@ export class GroupLoad {
     return found[0]?.offset ?? 0;
   }
 
-  async #checkCommitted(place: Place): Promise<void> {
+  async #checkCommitted(slot: MemberSlot): Promise<void> {
     for (let partition = 0; partition < this.#options.partitions; partition++) {
       let asked = 1;
-      while ((await this.#committed(place, partition)) === undefined) {
-        const facts = { group: place.group, partition };
-        holds(asked < QUESTIONS_MAX, 'L3', "a consumer group's committed offsets must be readable", facts);
+      while ((await this.#committed(slot, partition)) === undefined) {
+        const facts = { group: slot.group, partition };
+        assertInvariant(
+          asked < OFFSET_FETCH_ATTEMPTS_MAX,
+          'L3',
+          "a consumer group's committed offsets must be readable",
+          facts,
+        );
         asked += 1;
         await this.#pause(STEP_MS);
       }
@@ -265,13 +281,13 @@ export class GroupLoad {
   /**
    * Repeatedly moves a group's coordinator by leadership transfer, as a rolling restart or leader balancing would.
    */
-  async #moveCoordinators(season: Season): Promise<void> {
+  async #moveCoordinators(phase: Phase): Promise<void> {
     const { random, brokers } = this.#options;
-    while (!season.isOver) {
+    while (!phase.isOver) {
       await this.#pause(MOVE_MS);
-      const place = random.pick(this.#places);
-      const { group } = place;
-      await ask(place, random.pick(brokers), async (service, caller, options) => {
+      const slot = random.pick(this.#slots);
+      const { group } = slot;
+      await tryCall(slot, random.pick(brokers), async (service, caller, options) => {
         const { topic, partition } = await service.findGroup(caller, { group }, options);
         return service.transferLeadership(caller, { topic, partition }, options);
       });

@@ -3,21 +3,21 @@
  * partitions.
  */
 
-import type { Share as ToldShare } from '../../src/service/groups/group-stream.js';
+import type { MemberAssignment as ToldShare } from '../../src/service/groups/group-stream.js';
 import type { ClientStream } from '../client-stream.js';
 import { TOPIC } from '../producers.js';
 import {
-  type CommitFate,
+  type CommitOutcome,
   coordinatorOf,
-  fateOf,
+  outcomeOf,
   type GroupMember,
   type MemberContext,
-  type Share,
+  type MemberAssignment,
 } from './group-member.js';
 
 const JOIN_MS_MAX = 12_000;
 /** Interval between checks for an assignment from the coordinator. */
-const LOOK_MS = 20;
+const POLL_INTERVAL_MS = 20;
 const COMMIT_TIMEOUT_MS = 1_000;
 
 export class StreamMember implements GroupMember {
@@ -25,84 +25,84 @@ export class StreamMember implements GroupMember {
   #memberId = '';
   #stream: ClientStream | undefined;
   /** Assignment received from the coordinator. */
-  #told: ToldShare | undefined;
+  #assignment: ToldShare | undefined;
   /** Whether the coordinator has asked the member to rejoin. */
-  #isSentAway = false;
+  #mustRejoin = false;
 
   constructor(context: MemberContext) {
     this.#context = context;
   }
 
-  async join(): Promise<Share | undefined> {
+  async join(): Promise<MemberAssignment | undefined> {
     // Keep the previous stream open until the new one is established, so that the member stays in the group.
     const before = this.#stream;
-    const share = await this.#joinAgain(() => before?.close());
+    const assignment = await this.#rejoin(() => before?.close());
     before?.close();
-    return share;
+    return assignment;
   }
 
-  async #joinAgain(named: () => void): Promise<Share | undefined> {
+  async #rejoin(named: () => void): Promise<MemberAssignment | undefined> {
     const { group, port, checks } = this.#context;
     const coordinator = await coordinatorOf(this.#context);
     const stream = coordinator === undefined ? undefined : port.stream(coordinator);
     if (stream === undefined) return undefined;
     this.#stream = stream;
-    this.#told = undefined;
-    this.#isSentAway = false;
+    this.#assignment = undefined;
+    this.#mustRejoin = false;
     const newest = checks.generations.newest(group);
     this.#open(stream, named);
     const untilMs = port.nowMs + JOIN_MS_MAX;
-    while (this.#isAwaited(stream) && port.nowMs < untilMs) await port.sleep(LOOK_MS);
-    const told = this.#told as ToldShare | undefined;
-    if (told === undefined) return undefined;
-    const { generation } = told;
-    const partitions = told.partitions.map(({ partition }) => partition);
-    checks.generations.told(group, newest, generation);
-    checks.owners.told(group, generation, partitions, this.#memberId);
+    while (this.#isAwaited(stream) && port.nowMs < untilMs) await port.sleep(POLL_INTERVAL_MS);
+    const received = this.#assignment as ToldShare | undefined;
+    if (received === undefined) return undefined;
+    const { generation } = received;
+    const partitions = received.partitions.map(({ partition }) => partition);
+    checks.generations.joined(group, newest, generation);
+    checks.owners.assigned(group, generation, partitions, this.#memberId);
     return { generation, partitions };
   }
 
   #isAwaited(stream: ClientStream): boolean {
-    return this.#told === undefined && !this.#isSentAway && stream.isUp;
+    return this.#assignment === undefined && !this.#mustRejoin && stream.isUp;
   }
 
   #open(stream: ClientStream, named: () => void): void {
     const { group } = this.#context;
     const memberId = this.#memberId;
     stream.open(
-      (service, caller, tell) => {
+      (service, caller, deliver) => {
         const member = {
           named: (id: string): void =>
-            tell(() => {
+            deliver(() => {
               this.#memberId = id;
               named();
             }),
-          assigned: (share: ToldShare): void =>
-            tell(() => {
-              this.#told = share;
+          assigned: (assignment: ToldShare): void =>
+            deliver(() => {
+              this.#assignment = assignment;
             }),
           sentAway: (): void =>
-            tell(() => {
-              this.#isSentAway = true;
+            deliver(() => {
+              this.#mustRejoin = true;
             }),
-          end: (): void => tell(() => stream.close()),
+          end: (): void => deliver(() => stream.close()),
         };
         const request = { group, memberId, topics: [TOPIC], member };
         return service.openGroupStream(caller, request, { timeoutMs: Infinity });
       },
       (error) => {
-        fateOf(error);
+        outcomeOf(error);
         stream.close();
       },
     );
   }
 
-  stay(): Promise<boolean> {
-    return Promise.resolve(this.#stream?.isUp === true && !this.#isSentAway);
+  heartbeat(): Promise<boolean> {
+    return Promise.resolve(this.#stream?.isUp === true && !this.#mustRejoin);
   }
 
   /** Commits through the partition leader, which validates the generation but not the member ID. */
-  async commit({ generation }: Share, partition: number, offset: number): Promise<CommitFate> {
+  async commit({ generation }: MemberAssignment, partition: number, offset: number): Promise<CommitOutcome> {
     const { group, port, random, brokers } = this.#context;
     const offsets = [{ topic: TOPIC, partition, offset }];
     try {
@@ -111,7 +111,7 @@ export class StreamMember implements GroupMember {
       );
       return 'stored';
     } catch (error) {
-      return fateOf(error);
+      return outcomeOf(error);
     }
   }
 

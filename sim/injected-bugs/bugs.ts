@@ -1,7 +1,7 @@
 /** Lists the injected bugs, each with its class, the invariants that detect it and its seed limit. */
 import type { Raft } from '../../src/raft/raft.js';
 import type { FileSystem, StorageFile } from '../../src/storage/fs/file-system.js';
-import { newCutsBehindAppends } from './core-that-cuts.js';
+import { newCutsBehindAppends } from './truncation-bug.js';
 import {
   AppliesEarly,
   CommitsAlone,
@@ -11,14 +11,14 @@ import {
   newForgetsOffsets,
   newKeepsDeleted,
   newSkipsRestores,
-} from './cores-of-commit.js';
+} from './commit-bugs.js';
 import {
   AnswersHeartbeatsEarly,
   ConfirmsTooMuch,
   CountsItselfEarly,
   ForgetsVotes,
   SpeaksBeforePersist,
-} from './cores-of-disk.js';
+} from './durability-bugs.js';
 import {
   IgnoresHints,
   IgnoresOrders,
@@ -29,16 +29,16 @@ import {
   TrustsBrokenLinks,
   VotesForAnyLog,
   VotesTwice,
-} from './cores-of-leadership.js';
-import { newCountsInMemory, newStoresNoGeneration, newTakesLateCommits } from './cores-of-groups.js';
-import { ChangesTooSoon, InstallsInMemory } from './cores-of-members.js';
+} from './leadership-bugs.js';
+import { newCountsInMemory, newStoresNoGeneration, newTakesLateCommits } from './consumer-group-bugs.js';
+import { ChangesTooSoon, InstallsInMemory } from './membership-bugs.js';
 import {
   newAcknowledgesEarly,
   newAppendsAgain,
   newForgetsProducers,
   newKeepsCutSequences,
-} from './cores-of-producers.js';
-import type { InjectedBug } from './bug.js';
+} from './producer-bugs.js';
+import type { InjectedBug } from '../runtime/injected-bug.js';
 
 /** Wraps a file system so that it retries a failed fsync and trusts the second result (fsyncgate, B10). */
 function retriesSync(real: FileSystem): FileSystem {
@@ -65,7 +65,7 @@ function core(Core: typeof Raft, row: Row): InjectedBug {
   return { ...row, name, newRaft: (...parts) => new Core(...parts) };
 }
 
-const OF_DISK = ['I2', 'I5', 'I16', 'I23'];
+const DURABILITY_INVARIANTS = ['I2', 'I5', 'I16', 'I23'];
 
 export const INJECTED_BUGS: readonly InjectedBug[] = [
   core(ForgetsVotes, { classes: 'B11', defect: 'the vote is not persisted', foundBy: ['I2'], seedsMax: 5 }),
@@ -186,7 +186,7 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
     classes: 'B10',
     defect: 'a failed fsync is retried',
     fileSystem: retriesSync,
-    foundBy: OF_DISK,
+    foundBy: DURABILITY_INVARIANTS,
     seedsMax: 40,
   },
   {
@@ -194,31 +194,31 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
     classes: 'B6',
     defect: 'directories are not fsynced',
     fileSystem: forgetsDirectories,
-    foundBy: OF_DISK,
+    foundBy: DURABILITY_INVARIANTS,
     seedsMax: 5,
   },
   {
     name: 'syncIsEmpty',
     classes: 'B1',
     defect: 'fsync does nothing',
-    diskLie: 'syncIsInstantAndEmpty',
-    foundBy: OF_DISK,
+    diskBug: 'syncIsInstantAndEmpty',
+    foundBy: DURABILITY_INVARIANTS,
     seedsMax: 3,
   },
   {
     name: 'lastSyncIsLost',
     classes: 'B1, B2',
     defect: 'fsync persists only the data of the previous fsync',
-    diskLie: 'lastSyncIsLost',
-    foundBy: OF_DISK,
+    diskBug: 'lastSyncIsLost',
+    foundBy: DURABILITY_INVARIANTS,
     seedsMax: 3,
   },
   {
     name: 'syncErrorIsSwallowed',
     classes: 'B10',
     defect: 'the disk reports a failed fsync as successful',
-    diskLie: 'syncErrorIsSwallowed',
-    foundBy: OF_DISK,
+    diskBug: 'syncErrorIsSwallowed',
+    foundBy: DURABILITY_INVARIANTS,
     seedsMax: 40,
   },
   {

@@ -1,13 +1,13 @@
 /** Runs seeds with an injected bug until a checker detects it. */
 
-import { runSeed } from '../swarm.js';
-import type { InjectedBug } from './bug.js';
+import { runSeed } from '../runner/swarm.js';
+import type { InjectedBug } from '../runtime/injected-bug.js';
 
 /**
  * Duration of the fault phase. It is shorter than the default, because many short runs cover more configurations
  * than a few long ones.
  */
-const FIRE_MS = 8_000;
+const FAULT_PHASE_MS = 8_000;
 
 export interface Found {
   /** Number of seeds run, including the one that detected the bug. */
@@ -22,7 +22,7 @@ export interface Found {
  */
 export async function huntFor(bug: InjectedBug, from: number, seedsMax: number): Promise<Found | undefined> {
   for (let seeds = 1; seeds <= seedsMax; seeds++) {
-    const { failure } = await runSeed({ seed: from + seeds - 1, bug, fireMs: FIRE_MS });
+    const { failure } = await runSeed({ seed: from + seeds - 1, bug, faultPhaseMs: FAULT_PHASE_MS });
     if (failure === undefined) continue;
     const { message } = failure;
     return { seeds, message, invariant: message.slice(0, message.indexOf(':')) };

@@ -24,8 +24,8 @@ for (const bug of name === undefined ? INJECTED_BUGS : [bugNamed(name)]) {
   const ordered = [...seeds].sort((a, b) => a - b);
   const median = ordered[Math.floor((ordered.length - 1) / 2)];
   const by = [...new Set(found.map((each) => each?.invariant ?? 'none'))].sort().join(' ');
-  const words = [bug.name, bug.classes, by, seeds[0], median, ordered.at(-1), bug.seedsMax];
-  process.stdout.write(`| ${words.map(String).join(' | ')} |\n`);
+  const columns = [bug.name, bug.classes, by, seeds[0], median, ordered.at(-1), bug.seedsMax];
+  process.stdout.write(`| ${columns.map(String).join(' | ')} |\n`);
   const others = found.filter((each) => each !== undefined && !bug.foundBy.includes(each.invariant));
   for (const other of others)
     process.stdout.write(`  detected by an unexpected invariant: ${String(other?.message)}\n`);

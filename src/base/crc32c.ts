@@ -21,10 +21,10 @@ const TABLE = makeTable();
  * Minimum input size for the native implementation. For smaller inputs, the call overhead exceeds the cost of the
  * table lookups.
  */
-const CALL_BYTES_MIN = 256;
+const NATIVE_BYTES_MIN = 256;
 
 /** Standard test input from the CRC catalogue. Its checksum is `CHECK_VALUE`. */
-const CHECKED_TEXT = Uint8Array.from('123456789', (digit) => digit.charCodeAt(0));
+const CHECK_INPUT = Uint8Array.from('123456789', (digit) => digit.charCodeAt(0));
 const CHECK_VALUE = 0xe3069283;
 
 let computeFast: ((bytes: Uint8Array) => number) | undefined;
@@ -33,8 +33,8 @@ let computeFast: ((bytes: Uint8Array) => number) | undefined;
  * Verifies `compute` against the standard check value and uses it for large inputs. Pass undefined to use only the
  * lookup tables.
  */
-export function computeCrc32cBy(compute: ((bytes: Uint8Array) => number) | undefined): void {
-  const isRight = compute === undefined || compute(CHECKED_TEXT) === CHECK_VALUE;
+export function setCrc32cImplementation(compute: ((bytes: Uint8Array) => number) | undefined): void {
+  const isRight = compute === undefined || compute(CHECK_INPUT) === CHECK_VALUE;
   invariant(isRight, 'a CRC-32C implementation must return the standard check value');
   computeFast = compute;
 }
@@ -44,7 +44,7 @@ export function computeCrc32cBy(compute: ((bytes: Uint8Array) => number) | undef
  * range defaults to the whole array.
  */
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length): number {
-  if (computeFast !== undefined && end - start >= CALL_BYTES_MIN) {
+  if (computeFast !== undefined && end - start >= NATIVE_BYTES_MIN) {
     return computeFast(bytes.subarray(start, end));
   }
   return computeByTables(bytes, start, end);

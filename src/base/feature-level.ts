@@ -2,7 +2,7 @@
  * Feature levels, which version the storage, log and inter-broker formats (Kafka: `metadata.version`).
  *
  * The cluster metadata stores the active feature level. The level is raised only after every broker supports the
- * next one (broker/feature-levels.ts), and brokers do not write or send a new format before then. Brokers of two
+ * next one (broker/metadata/feature-levels.ts), and brokers do not write or send a new format before then. Brokers of two
  * consecutive releases can therefore run together, and a broker can be downgraded until the level is raised.
  */
 

@@ -2,11 +2,11 @@
 
 /** Thrown when an invariant is violated. Always indicates a bug and never an operational failure. */
 export class InvariantError extends Error {
-  constructor(message: string, facts: Readonly<Record<string, unknown>> | undefined) {
+  constructor(message: string, details: Readonly<Record<string, unknown>> | undefined) {
     super(
-      facts === undefined
+      details === undefined
         ? `invariant violated: ${message}`
-        : `invariant violated: ${message} ${JSON.stringify(facts)}`,
+        : `invariant violated: ${message} ${JSON.stringify(details)}`,
     );
     this.name = 'InvariantError';
   }
@@ -16,9 +16,9 @@ export class InvariantError extends Error {
 export function invariant(
   condition: boolean,
   message: string,
-  facts?: Readonly<Record<string, unknown>>,
+  details?: Readonly<Record<string, unknown>>,
 ): asserts condition {
-  if (!condition) throw new InvariantError(message, facts);
+  if (!condition) throw new InvariantError(message, details);
 }
 
 /** Asserts that a code path is unreachable, for example the default case of an exhaustive switch. */

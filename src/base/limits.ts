@@ -1,7 +1,7 @@
 /**
  * Limits shared by the broker, the SDK and the CLI.
  *
- * Internal broker intervals and limits are in broker/limits.ts. Topic configs are in cluster/topic-config.ts.
+ * Internal broker intervals and limits are in broker/base/limits.ts. Topic configs are in cluster/topic-config.ts.
  */
 
 export const INT32_MAX = 2_147_483_647;

@@ -9,11 +9,11 @@ let native: typeof Native | false | undefined;
 
 /** Returns the native CRC module, or undefined if it is unavailable. Tries to load it only once per process. */
 export function nativeCrc(): typeof Native | undefined {
-  native ??= loaded() ?? false;
+  native ??= tryLoad() ?? false;
   return native === false ? undefined : native;
 }
 
-function loaded(): typeof Native | undefined {
+function tryLoad(): typeof Native | undefined {
   try {
     return createRequire(import.meta.url)('@node-rs/crc32') as typeof Native;
   } catch {

@@ -4,11 +4,11 @@
  */
 import type { Readable, Writable } from 'node:stream';
 import { BellwetherError } from '../errors/bellwether-error.js';
-import { CallBudget } from './call-budget.js';
+import { RequestDeadline } from './request-deadline.js';
 import { describeRequest, parseEnvelope, type Request } from './envelope.js';
 import { type Frame, LINE_SIZE_MAX_BYTES, readFrames } from './framing.js';
 import { HANDLERS } from './handlers.js';
-import { GREETING } from './harness-network.js';
+import { HEARTBEAT_TYPE } from './harness-network.js';
 import { BridgeError, errorReply, MAELSTROM_CODE, messageOf } from './maelstrom-errors.js';
 import { MessageQueue } from './message-queue.js';
 import { type Reply, ReplyWriter } from './replies.js';
@@ -69,7 +69,7 @@ class Bridge {
     };
     this.#drainMs = options.drainMs ?? DRAIN_MS;
     this.#session = new Session(options.openCluster, (from, to) => {
-      void this.#writer.send(from, to, GREETING);
+      void this.#writer.send(from, to, HEARTBEAT_TYPE);
     });
     this.#queue = new MessageQueue(options.inFlightMax ?? IN_FLIGHT_MAX);
     this.#writer = new ReplyWriter(options.output, (cause) => {
@@ -80,7 +80,7 @@ class Bridge {
 
   async run(): Promise<0 | 1> {
     try {
-      for await (const frame of readFrames(this.#input)) await this.#take(frame);
+      for await (const frame of readFrames(this.#input)) await this.#handleFrame(frame);
     } catch (error) {
       this.#log(`cannot read input: ${messageOf(error)}`);
     }
@@ -93,19 +93,19 @@ class Bridge {
    * Logs why a line is ignored. Before the first request, only the first invalid line is logged, because such lines
    * usually have a common cause, such as a wrong encoding.
    */
-  #ignore(why: string): void {
+  #ignore(reason: string): void {
     if (!this.#hasRequest) this.#ignored += 1;
-    if (this.#ignored <= 1 || this.#hasRequest) this.#log(why);
+    if (this.#ignored <= 1 || this.#hasRequest) this.#log(reason);
   }
 
   /** Handles one input line. Resolves when the next line may be read. */
-  async #take(frame: Frame): Promise<void> {
+  async #handleFrame(frame: Frame): Promise<void> {
     if (frame.kind === 'blank') {
       this.#log('ignored an empty line');
       return;
     }
     if (frame.kind === 'unusable') {
-      this.#ignore(frame.why);
+      this.#ignore(frame.reason);
       return;
     }
     const isTooLong = frame.kind === 'too_long';
@@ -113,20 +113,20 @@ class Bridge {
     if (envelope.kind === 'unanswerable') {
       const hint =
         this.#hasRequest || isTooLong ? '' : ' (write one JSON message per line, for example with jq -c)';
-      this.#ignore(`ignored a line without replying: ${isTooLong ? TOO_LONG : envelope.why}${hint}`);
+      this.#ignore(`ignored a line without replying: ${isTooLong ? TOO_LONG : envelope.reason}${hint}`);
       return;
     }
     this.#hasRequest = true;
     const { request } = envelope;
-    if (request.type === GREETING) {
-      this.#session.greeted(request.src);
+    if (request.type === HEARTBEAT_TYPE) {
+      this.#session.heartbeatReceived(request.src);
       return;
     }
     if (request.isReply && !isServed(request.type)) {
       this.#log(`ignored an unexpected reply: ${describeRequest(request)}`);
       return;
     }
-    await this.#queue.hasRoom();
+    await this.#queue.waitForCapacity();
     const serve = () => this.#serve(request, isTooLong);
     const label = describeRequest(request);
     if (request.type === 'init' && !isTooLong) void this.#queue.addBarrier(request.src, label, serve);
@@ -135,7 +135,7 @@ class Bridge {
 
   /** Serves one request and writes its reply. Never rejects. */
   async #serve(request: Request, isTooLong: boolean): Promise<void> {
-    const result = isTooLong ? Promise.reject(malformed(TOO_LONG)) : this.#answer(request);
+    const result = isTooLong ? Promise.reject(malformed(TOO_LONG)) : this.#dispatch(request);
     const reply = await result.catch((error: unknown) => {
       if (!isExpected(error)) this.#log(`${describeRequest(request)} failed: ${messageOf(error)}`);
       return errorReply(error);
@@ -144,7 +144,7 @@ class Bridge {
     await this.#writer.write({ src, dest: request.src, inReplyTo: request.msgId }, reply);
   }
 
-  async #answer(request: Request): Promise<Reply> {
+  async #dispatch(request: Request): Promise<Reply> {
     if (request.dest === undefined) throw malformed('dest: must be a string');
     if (request.type === undefined) throw malformed('body.type: must be a string');
     if (request.type === 'init') return this.#session.init(request);
@@ -153,11 +153,11 @@ class Bridge {
       const text = `body.type: unsupported message type ${JSON.stringify(request.type.slice(0, 64))}`;
       throw new BridgeError(MAELSTROM_CODE.NOT_SUPPORTED, text);
     }
-    return serve(request, { ...this.#session.tools(), budget: new CallBudget() });
+    return serve(request, { ...this.#session.dependencies(), deadline: new RequestDeadline() });
   }
 
   async #drain(): Promise<void> {
-    const isDone = this.#queue.isIdle().then(() => this.#writer.flush());
+    const isDone = this.#queue.waitUntilIdle().then(() => this.#writer.flush());
     if (!(await settlesWithin(isDone, this.#drainMs))) {
       for (const label of this.#queue.labels) {
         this.#log(`${label} did not complete within ${this.#drainMs} ms after the end of input`);

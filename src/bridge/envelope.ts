@@ -22,7 +22,7 @@ export interface Request {
 /** Result of parsing a line: a request, or the reason why no reply can be sent. */
 export type Envelope =
   | { readonly kind: 'request'; readonly request: Request }
-  | { readonly kind: 'unanswerable'; readonly why: string };
+  | { readonly kind: 'unanswerable'; readonly reason: string };
 
 /** Parses one input line. Never throws. */
 export function parseEnvelope(line: string): Envelope {
@@ -76,6 +76,6 @@ function label(type: unknown): string {
   return typeof type === 'string' ? type : 'message without a type';
 }
 
-function unanswerable(why: string): Envelope {
-  return { kind: 'unanswerable', why };
+function unanswerable(reason: string): Envelope {
+  return { kind: 'unanswerable', reason };
 }

@@ -2,7 +2,7 @@
  * Splits the input into lines, and enforces a size limit and valid UTF-8. For an oversized line, only the envelope
  * fields needed for an error reply are retained.
  */
-import { EnvelopeScan } from './envelope-scan.js';
+import { EnvelopeScanner } from './envelope-scanner.js';
 
 /** Maximum size of an input line in bytes, excluding the line feed. */
 export const LINE_SIZE_MAX_BYTES = 1024 * 1024;
@@ -21,7 +21,7 @@ export type Frame =
   | { readonly kind: 'line'; readonly text: string }
   | { readonly kind: 'too_long'; readonly envelope: string }
   | { readonly kind: 'blank' }
-  | { readonly kind: 'unusable'; readonly why: string };
+  | { readonly kind: 'unusable'; readonly reason: string };
 
 /**
  * Splits chunks of bytes into lines that end with LF or CRLF. The last line does not need a terminator. Buffers at
@@ -32,7 +32,7 @@ export class LineSplitter {
   #parts: Uint8Array[] = [];
   #sizeBytes = 0;
   /** Scanner for the current line. Set only if the line exceeds the size limit. */
-  #skipped: EnvelopeScan | undefined;
+  #skipped: EnvelopeScanner | undefined;
 
   /** Consumes `chunk` and yields the lines that it completes. */
   *push(chunk: Uint8Array): Generator<Frame> {
@@ -60,7 +60,7 @@ export class LineSplitter {
     this.#parts.push(part);
     this.#sizeBytes += part.length;
     if (this.#sizeBytes <= LINE_SIZE_MAX_BYTES) return;
-    this.#skipped = new EnvelopeScan();
+    this.#skipped = new EnvelopeScanner();
     for (const each of this.#parts) this.#skipped.push(each);
     this.#clear();
   }
@@ -83,10 +83,10 @@ export class LineSplitter {
       const isMarked = UTF16_MARKS.some((mark) => line[0] === mark[0] && line[1] === mark[1]);
       return {
         kind: 'unusable',
-        why: isMarked ? UTF16 : `a line of ${line.length} bytes is not valid UTF-8`,
+        reason: isMarked ? UTF16 : `a line of ${line.length} bytes is not valid UTF-8`,
       };
     }
-    if (text.includes('\0')) return { kind: 'unusable', why: UTF16 };
+    if (text.includes('\0')) return { kind: 'unusable', reason: UTF16 };
     if (text.trim() === '') return { kind: 'blank' };
     return { kind: 'line', text };
   }

@@ -4,22 +4,22 @@
  */
 
 /** Message type of the heartbeats that nodes send through the harness. Heartbeats get no reply. */
-export const GREETING = 'greeting';
+export const HEARTBEAT_TYPE = 'greeting';
 
 /** Interval between heartbeats to each peer. */
-const GREETING_MS = 100;
+const HEARTBEAT_INTERVAL_MS = 100;
 
 /**
  * Heartbeat timeout after which the link to a peer is cut. It is long enough that latency is not mistaken for a
  * network partition.
  */
-const SILENT_MS_MAX = 1_000;
+const HEARTBEAT_TIMEOUT_MS = 1_000;
 
 /** Controls the links from this node's broker to its peers. */
 export interface NodeLinks {
   readonly peers: readonly string[];
   sever(peer: string): void;
-  mend(peer: string): void;
+  restore(peer: string): void;
 }
 
 export class HarnessNetwork {
@@ -28,33 +28,33 @@ export class HarnessNetwork {
    * Time of the last heartbeat from each peer. A peer that has never sent one is not disconnected, because the
    * harness may not deliver messages between nodes.
    */
-  readonly #heardMs = new Map<string, number>();
+  readonly #lastHeartbeatMs = new Map<string, number>();
   readonly #severed = new Set<string>();
   readonly #timer: NodeJS.Timeout;
 
-  constructor(links: NodeLinks, greet: (peer: string) => void) {
+  constructor(links: NodeLinks, sendHeartbeat: (peer: string) => void) {
     this.#links = links;
     this.#timer = setInterval(() => {
-      for (const peer of links.peers) greet(peer);
-      this.#look();
-    }, GREETING_MS);
+      for (const peer of links.peers) sendHeartbeat(peer);
+      this.#checkTimeouts();
+    }, HEARTBEAT_INTERVAL_MS);
   }
 
   /** Records a heartbeat from `peer` and restores the link if it was cut. */
-  heard(peer: string): void {
+  heartbeatReceived(peer: string): void {
     if (!this.#links.peers.includes(peer)) return;
-    this.#heardMs.set(peer, performance.now());
-    if (this.#severed.delete(peer)) this.#links.mend(peer);
+    this.#lastHeartbeatMs.set(peer, performance.now());
+    if (this.#severed.delete(peer)) this.#links.restore(peer);
   }
 
   close(): void {
     clearInterval(this.#timer);
   }
 
-  #look(): void {
+  #checkTimeouts(): void {
     const nowMs = performance.now();
-    for (const [peer, heardMs] of this.#heardMs) {
-      if (nowMs - heardMs < SILENT_MS_MAX || this.#severed.has(peer)) continue;
+    for (const [peer, lastHeartbeatMs] of this.#lastHeartbeatMs) {
+      if (nowMs - lastHeartbeatMs < HEARTBEAT_TIMEOUT_MS || this.#severed.has(peer)) continue;
       this.#severed.add(peer);
       this.#links.sever(peer);
     }

@@ -4,11 +4,11 @@
  */
 import type { BellwetherClient, CommittedOffset, PartitionRef } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
-import { inTurns } from '../base/in-turns.js';
+import { mapInBatches } from '../base/map-in-batches.js';
 import { invariant } from '../base/invariant.js';
-import type { CallBudget } from './call-budget.js';
+import type { RequestDeadline } from './request-deadline.js';
 import { handler, type HandlerContext } from './handler.js';
-import type { Json } from './json-form.js';
+import type { Json } from './json-writer.js';
 import { asIndefinite, isUnknownTopic } from './maelstrom-errors.js';
 import { topicOfKey } from './maelstrom-topic.js';
 import { commitOffsetsBody, listCommittedOffsetsBody, pollBody, sendBody } from './messages.js';
@@ -32,7 +32,7 @@ function partitionOfKey(key: string): PartitionRef {
 export const send = handler(sendBody, async ({ key }, context) => {
   const ref = partitionOfKey(key);
   const record = { value: toRecordBytes(context.source('msg')) };
-  const { baseOffset } = await context.firstUse.run(ref, context.budget, (options) =>
+  const { baseOffset } = await context.autoCreator.run(ref, context.deadline, (options) =>
     context.client.produce(ref, [record], options),
   );
   return { type: 'send_ok', fields: { offset: baseOffset } };
@@ -48,9 +48,9 @@ const POLL_KEY_SIZE_MAX_BYTES = 256 * 1024;
 const POLL_SIZE_MAX_BYTES = 1024 * 1024;
 
 /** Maximum number of keys that one poll fetches concurrently. */
-const POLLED_KEYS_AT_ONCE_MAX = 4;
+const POLL_CONCURRENCY_MAX = 4;
 
-interface Polled {
+interface PollResult {
   readonly key: string;
   /** The `[offset, message]` pairs. Undefined if the key's topic does not exist. */
   readonly msgs: readonly Json[] | undefined;
@@ -60,17 +60,17 @@ interface Polled {
 /**
  * Handles `poll` by returning consecutive messages from the requested offset of each key. Unknown keys are omitted.
  */
-export const poll = handler(pollBody, async ({ offsets }, { client, budget }) => {
+export const poll = handler(pollBody, async ({ offsets }, { client, deadline }) => {
   const msgs = new Map<string, Json>();
   const wanted = [...offsets];
   let sizeBytes = 0;
   for (
     let start = 0;
     start < wanted.length && sizeBytes < POLL_SIZE_MAX_BYTES;
-    start += POLLED_KEYS_AT_ONCE_MAX
+    start += POLL_CONCURRENCY_MAX
   ) {
-    const keys = wanted.slice(start, start + POLLED_KEYS_AT_ONCE_MAX);
-    for (const polled of await Promise.all(keys.map((each) => pollKey(client, budget, each)))) {
+    const keys = wanted.slice(start, start + POLL_CONCURRENCY_MAX);
+    for (const polled of await Promise.all(keys.map((each) => pollKey(client, deadline, each)))) {
       if (polled.msgs !== undefined) msgs.set(polled.key, polled.msgs);
       sizeBytes += polled.sizeBytes;
     }
@@ -80,12 +80,12 @@ export const poll = handler(pollBody, async ({ offsets }, { client, budget }) =>
 
 async function pollKey(
   client: BellwetherClient,
-  budget: CallBudget,
+  deadline: RequestDeadline,
   [key, offset]: readonly [string, number],
-): Promise<Polled> {
+): Promise<PollResult> {
   try {
     const { records } = await client.fetch(partitionOfKey(key), offset, {
-      ...budget.call(),
+      ...deadline.call(),
       maxRecords: POLL_RECORDS_MAX,
       maxBytes: POLL_KEY_SIZE_MAX_BYTES,
     });
@@ -111,7 +111,7 @@ function isBeyondEnd(error: unknown, offset: number): boolean {
 }
 
 /** Maximum number of concurrent calls when offsets are committed or fetched separately for each key. */
-const KEYS_AT_ONCE_MAX = 8;
+const OFFSET_CONCURRENCY_MAX = 8;
 
 /**
  * Handles `commit_offsets` by storing the last processed offset of each key. Unknown keys are ignored.
@@ -136,15 +136,15 @@ export const commitOffsets = handler(commitOffsetsBody, async ({ offsets }, cont
  */
 async function commit(
   offsets: readonly CommittedOffset[],
-  { client, budget }: HandlerContext,
+  { client, deadline }: HandlerContext,
 ): Promise<void> {
   try {
-    await client.commitOffsets(CONSUMER_GROUP, offsets, budget.call());
+    await client.commitOffsets(CONSUMER_GROUP, offsets, deadline.call());
   } catch (error) {
     if (!isUnknownTopic(error)) throw error;
-    await inTurns(offsets, KEYS_AT_ONCE_MAX, async (offset) => {
+    await mapInBatches(offsets, OFFSET_CONCURRENCY_MAX, async (offset) => {
       try {
-        await client.commitOffsets(CONSUMER_GROUP, [offset], budget.call());
+        await client.commitOffsets(CONSUMER_GROUP, [offset], deadline.call());
       } catch (unknown) {
         if (!isUnknownTopic(unknown)) throw unknown;
       }
@@ -157,7 +157,7 @@ export const listCommittedOffsets = handler(listCommittedOffsetsBody, async ({ k
   const keyByTopic = new Map(keys.map((key) => [partitionOfKey(key).topic, key]));
   const refs = Array.from(keyByTopic.values(), partitionOfKey);
   const offsets = new Map<string, number>();
-  for (const { topic, offset } of refs.length === 0 ? [] : await lookUp(refs, context)) {
+  for (const { topic, offset } of refs.length === 0 ? [] : await fetchCommittedOffsets(refs, context)) {
     const key = keyByTopic.get(topic);
     // Convert the SDK's next offset to the last processed offset. A committed offset of 0 means that nothing was
     // processed.
@@ -170,17 +170,17 @@ export const listCommittedOffsets = handler(listCommittedOffsetsBody, async ({ k
  * Fetches all committed offsets in one call. If a key is unknown, fetches each offset separately and omits the
  * unknown keys.
  */
-async function lookUp(
+async function fetchCommittedOffsets(
   refs: readonly PartitionRef[],
-  { client, budget }: HandlerContext,
+  { client, deadline }: HandlerContext,
 ): Promise<readonly CommittedOffset[]> {
   try {
-    return await client.fetchOffsets(CONSUMER_GROUP, refs, budget.call());
+    return await client.fetchOffsets(CONSUMER_GROUP, refs, deadline.call());
   } catch (error) {
     if (!isUnknownTopic(error)) throw error;
-    const found = await inTurns(refs, KEYS_AT_ONCE_MAX, async (ref) => {
+    const found = await mapInBatches(refs, OFFSET_CONCURRENCY_MAX, async (ref) => {
       try {
-        return await client.fetchOffsets(CONSUMER_GROUP, [ref], budget.call());
+        return await client.fetchOffsets(CONSUMER_GROUP, [ref], deadline.call());
       } catch (unknown) {
         if (!isUnknownTopic(unknown)) throw unknown;
         return [];

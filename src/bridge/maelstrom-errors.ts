@@ -102,8 +102,8 @@ export function isUnknownTopic(error: unknown): error is BellwetherError {
 }
 
 /** Wraps `error` with the indefinite error code 13, which means that the request may have been applied. */
-export function asIndefinite(error: unknown, doing: string): BridgeError {
-  return new BridgeError(MAELSTROM_CODE.CRASH, `${doing}: ${messageOf(error)}`, reasonOf(error), error);
+export function asIndefinite(error: unknown, operation: string): BridgeError {
+  return new BridgeError(MAELSTROM_CODE.CRASH, `${operation}: ${messageOf(error)}`, reasonOf(error), error);
 }
 
 /** Converts `error` to an error reply. An unrecognized error is reported as an internal error with code 13. */

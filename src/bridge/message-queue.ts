@@ -23,13 +23,13 @@ export class MessageQueue {
   }
 
   /** Resolves when the number of in-flight requests is below the limit. */
-  async hasRoom(): Promise<void> {
-    while (this.#inFlight.size >= this.#inFlightMax) await this.#oneFinished();
+  async waitForCapacity(): Promise<void> {
+    while (this.#inFlight.size >= this.#inFlightMax) await this.#waitForCompletion();
   }
 
   /** Resolves when no requests are in flight. */
-  async isIdle(): Promise<void> {
-    while (this.#inFlight.size > 0) await this.#oneFinished();
+  async waitUntilIdle(): Promise<void> {
+    while (this.#inFlight.size > 0) await this.#waitForCompletion();
   }
 
   /** Runs `task` after all earlier requests from the same source and the most recent barrier have completed. */
@@ -56,7 +56,7 @@ export class MessageQueue {
     return this.#barrier;
   }
 
-  #oneFinished(): Promise<void> {
+  #waitForCompletion(): Promise<void> {
     return new Promise((resolve) => this.#waiters.push(resolve));
   }
 

@@ -102,8 +102,10 @@ function fieldName(path: readonly PropertyKey[]): string {
 }
 
 /** Returns a Zod error option whose message distinguishes a missing field from an invalid value. */
-function must(be: string): { error: (issue: { readonly input?: unknown }) => string } {
-  return { error: ({ input }) => (input === undefined ? `is missing; must be ${be}` : `must be ${be}`) };
+function must(expected: string): { error: (issue: { readonly input?: unknown }) => string } {
+  return {
+    error: ({ input }) => (input === undefined ? `is missing; must be ${expected}` : `must be ${expected}`),
+  };
 }
 
 function integer(min: number, max: number) {
@@ -111,12 +113,12 @@ function integer(min: number, max: number) {
   return z.int(rule).min(min, rule).max(max, rule);
 }
 
-function matching(pattern: RegExp, be: string) {
-  return z.string(must(be)).regex(pattern, must(be));
+function matching(pattern: RegExp, expected: string) {
+  return z.string(must(expected)).regex(pattern, must(expected));
 }
 
-function listOf<Item extends z.ZodType>(item: Item, lengthMax: number, be: string) {
-  return z.array(item, must(be)).max(lengthMax, must(be));
+function listOf<Item extends z.ZodType>(item: Item, lengthMax: number, expected: string) {
+  return z.array(item, must(expected)).max(lengthMax, must(expected));
 }
 
 /**
@@ -124,11 +126,11 @@ function listOf<Item extends z.ZodType>(item: Item, lengthMax: number, be: strin
  * including `__proto__`.
  */
 function offsetsByKey(offsetOfKey: z.ZodType<number>) {
-  const be = `an object that maps at most ${KEYS_MAX} keys to offsets`;
+  const expected = `an object that maps at most ${KEYS_MAX} keys to offsets`;
   return z
     .custom<Readonly<Record<string, unknown>>>(
       (value) => isObject(value) && Object.keys(value).length <= KEYS_MAX,
-      must(be),
+      must(expected),
     )
     .transform((value, context) => {
       const offsets = new Map<string, number>();

@@ -1,7 +1,7 @@
 /** Handlers for the leader lookup, failover, metadata, produce and fetch requests. */
 import type { ConsumedRecord, FetchOptions, PartitionInfo } from '../client/types/types.js';
 import { handler } from './handler.js';
-import type { JsonObject } from './json-form.js';
+import type { JsonObject } from './json-writer.js';
 import {
   fetchBody,
   metadataRequestBody,
@@ -12,20 +12,23 @@ import {
 import { fromRecordBytes, toRecordBytes } from './record-json.js';
 
 /** Handles `partition_leader` by returning the partition's leader, followers and term. */
-export const partitionLeader = handler(partitionLeaderBody, async (ref, { client, firstUse, budget }) => {
-  const found = await firstUse.run(ref, budget, (options) => client.partitionLeader(ref, options));
-  return {
-    type: 'partition_leader_ok',
-    fields: { leader: found.leader, followers: found.followers, term: found.term },
-  };
-});
+export const partitionLeader = handler(
+  partitionLeaderBody,
+  async (ref, { client, autoCreator, deadline }) => {
+    const found = await autoCreator.run(ref, deadline, (options) => client.partitionLeader(ref, options));
+    return {
+      type: 'partition_leader_ok',
+      fields: { leader: found.leader, followers: found.followers, term: found.term },
+    };
+  },
+);
 
 /** Handles `partition_failover` by moving the partition's leadership away from `failed_leader`. */
 export const partitionFailover = handler(
   partitionFailoverBody,
-  async ({ topic, partition, failed_leader: failedLeader }, { client, firstUse, budget }) => {
+  async ({ topic, partition, failed_leader: failedLeader }, { client, autoCreator, deadline }) => {
     const request = { topic, partition, failedLeader };
-    const result = await firstUse.run(request, budget, (options) =>
+    const result = await autoCreator.run(request, deadline, (options) =>
       client.partitionFailover(request, options),
     );
     return {
@@ -39,8 +42,8 @@ export const partitionFailover = handler(
  * Handles `metadata_request` by returning brokers and partition leaders. If `topics` is missing, null or empty, all
  * topics are returned.
  */
-export const metadataRequest = handler(metadataRequestBody, async ({ topics }, { client, budget }) => {
-  const metadata = await client.metadata(topics ?? [], budget.call());
+export const metadataRequest = handler(metadataRequestBody, async ({ topics }, { client, deadline }) => {
+  const metadata = await client.metadata(topics ?? [], deadline.call());
   return {
     type: 'metadata_request_ok',
     fields: {
@@ -73,7 +76,7 @@ export const produce = handler(produceBody, async ({ topic, partition, acks }, c
     key: toRecordBytes(context.source('key')),
     value: toRecordBytes(context.source('value')),
   };
-  const result = await context.firstUse.run(ref, context.budget, (options) =>
+  const result = await context.autoCreator.run(ref, context.deadline, (options) =>
     context.client.produce(ref, [record], { ...options, acks }),
   );
   return {
@@ -85,9 +88,10 @@ export const produce = handler(produceBody, async ({ topic, partition, acks }, c
 /**
  * Handles `fetch` by returning committed records from an offset. It does not create topics or wait for new records.
  */
-export const fetch = handler(fetchBody, async (body, { client, budget }) => {
+export const fetch = handler(fetchBody, async (body, { client, deadline }) => {
   const { topic, partition, offset, max_records: maxRecords } = body;
-  const options: FetchOptions = maxRecords === undefined ? budget.call() : { ...budget.call(), maxRecords };
+  const options: FetchOptions =
+    maxRecords === undefined ? deadline.call() : { ...deadline.call(), maxRecords };
   const result = await client.fetch({ topic, partition }, offset, options);
   return {
     type: 'fetch_ok',

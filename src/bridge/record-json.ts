@@ -2,7 +2,7 @@
  * Converts between JSON values and record keys and values. A value is stored as the UTF-8 bytes of its JSON source
  * text, and JSON null is stored as a null key or value.
  */
-import { RawJson, type Json } from './json-form.js';
+import { RawJson, type Json } from './json-writer.js';
 
 const encoder = new TextEncoder();
 const strictDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });

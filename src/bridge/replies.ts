@@ -1,6 +1,6 @@
 /** Writes replies to the output, one per line, with sequential message IDs and backpressure. */
 import type { Writable } from 'node:stream';
-import { writeJson, type JsonObject } from './json-form.js';
+import { writeJson, type JsonObject } from './json-writer.js';
 
 /** A handler's result: the reply type and its type-specific fields, in output order. */
 export interface Reply {

@@ -2,7 +2,7 @@
 import type { BellwetherClient } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import type { Request } from './envelope.js';
-import { FirstUse } from './first-use.js';
+import { TopicAutoCreator } from './topic-auto-creator.js';
 import { HarnessNetwork } from './harness-network.js';
 import type { NodeLinks } from './harness-network.js';
 import { BridgeError, MAELSTROM_CODE, messageOf } from './maelstrom-errors.js';
@@ -27,7 +27,7 @@ export type OpenCluster = (nodeIds: readonly string[], nodeId: string) => Promis
 interface OpenSession {
   readonly nodeId: string;
   readonly cluster: BridgeCluster;
-  readonly firstUse: FirstUse;
+  readonly autoCreator: TopicAutoCreator;
   readonly network: HarnessNetwork | undefined;
 }
 
@@ -36,12 +36,12 @@ export class Session {
   readonly #openCluster: OpenCluster;
   #open: OpenSession | undefined;
   #opening: Promise<void> | undefined;
-  readonly #greet: (from: string, to: string) => void;
+  readonly #sendHeartbeat: (from: string, to: string) => void;
   #isClosed = false;
 
-  constructor(openCluster: OpenCluster, greet: (from: string, to: string) => void) {
+  constructor(openCluster: OpenCluster, sendHeartbeat: (from: string, to: string) => void) {
     this.#openCluster = openCluster;
-    this.#greet = greet;
+    this.#sendHeartbeat = sendHeartbeat;
   }
 
   /** This node's ID. Undefined before `init`. */
@@ -54,9 +54,9 @@ export class Session {
    */
   async init(request: Request): Promise<Reply> {
     const body = parseBody(initBody, request.body);
-    this.#requireInput();
+    this.#checkNotClosed();
     if (this.#open !== undefined) {
-      throw refusal(`body.type: already initialized as node ${this.#open.nodeId}`);
+      throw preconditionFailed(`body.type: already initialized as node ${this.#open.nodeId}`);
     }
     this.#opening = this.#openAs(body.node_id, body.node_ids);
     await this.#opening;
@@ -67,15 +67,16 @@ export class Session {
    * Returns the dependencies of request handlers. Throws a `BridgeError` with code 22 before `init` or after
    * `close`.
    */
-  tools(): { readonly client: BellwetherClient; readonly firstUse: FirstUse } {
-    this.#requireInput();
-    if (this.#open === undefined) throw refusal('body.type: the node is not initialized; send init first');
-    return { client: this.#open.cluster.client, firstUse: this.#open.firstUse };
+  dependencies(): { readonly client: BellwetherClient; readonly autoCreator: TopicAutoCreator } {
+    this.#checkNotClosed();
+    if (this.#open === undefined)
+      throw preconditionFailed('body.type: the node is not initialized; send init first');
+    return { client: this.#open.cluster.client, autoCreator: this.#open.autoCreator };
   }
 
   /** Records a heartbeat that another node sent through the harness. */
-  greeted(by: string): void {
-    this.#open?.network?.heard(by);
+  heartbeatReceived(peer: string): void {
+    this.#open?.network?.heartbeatReceived(peer);
   }
 
   /** Closes the cluster. If the cluster is still starting, waits for it to start first. */
@@ -91,24 +92,24 @@ export class Session {
     try {
       const cluster = await this.#openCluster(nodeIds, nodeId);
       const { client, links } = cluster;
-      const network = links && new HarnessNetwork(links, (peer) => this.#greet(nodeId, peer));
-      this.#open = { nodeId, cluster, firstUse: new FirstUse(client), network };
+      const network = links && new HarnessNetwork(links, (peer) => this.#sendHeartbeat(nodeId, peer));
+      this.#open = { nodeId, cluster, autoCreator: new TopicAutoCreator(client), network };
     } catch (error) {
       const reason = error instanceof BellwetherError ? error.reason : 'INTERNAL';
       throw new BridgeError(MAELSTROM_CODE.CRASH, `init failed: ${messageOf(error)}`, reason, error);
     }
-    this.#requireInput();
+    this.#checkNotClosed();
   }
 
   /**
    * Throws if the session is closed, so that a queued request does not start when its reply can no longer be
    * written.
    */
-  #requireInput(): void {
-    if (this.#isClosed) throw refusal('the bridge is shutting down because the input has ended');
+  #checkNotClosed(): void {
+    if (this.#isClosed) throw preconditionFailed('the bridge is shutting down because the input has ended');
   }
 }
 
-function refusal(text: string): BridgeError {
+function preconditionFailed(text: string): BridgeError {
   return new BridgeError(MAELSTROM_CODE.PRECONDITION_FAILED, text);
 }

@@ -9,12 +9,12 @@ import { GroupRegistry } from '../groups/group-registry.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import type { PartitionAssignment } from '../cluster/cluster-types.js';
 import type { Message } from '../raft/messages.js';
-import { asLogIndex, type BrokerId, type GroupId } from '../raft/types.js';
+import { asLogIndex, type BrokerId, type RaftGroupId } from '../raft/types.js';
 import { Announcer } from './leadership/announcer.js';
 import { Balancer } from './leadership/balancer.js';
-import type { BrokerOptions, BrokerParts, Decompress } from './base/broker-options.js';
+import type { BrokerOptions, BrokerDependencies, Decompress } from './base/broker-options.js';
 import { CLUSTER_GROUP, CLUSTER_SUBJECT, type ClusterEvents, ClusterHost } from './metadata/cluster-host.js';
-import { type DiskWatch, diskWatchOf } from './health/disk-watch.js';
+import { type DiskMonitor, createDiskMonitor } from './health/disk-monitor.js';
 import { Drain } from './leadership/drain.js';
 import { PeerCalls } from './peers/peer-calls.js';
 import { Failover } from './leadership/failover.js';
@@ -28,7 +28,7 @@ import { BrokerMetrics } from '../metrics/broker-metrics.js';
 import { MetadataFollower } from './metadata-follower.js';
 import { Liveness } from './peers/liveness.js';
 import { Outbox } from './multiraft/outbox.js';
-import { Parking } from './multiraft/parking.js';
+import { ParkedMessages } from './multiraft/parked-messages.js';
 import type { PartitionHost } from './partition/partition-host.js';
 import type { Partitions } from './partition/partitions.js';
 import { type Peers, peersOf } from './peers/peers.js';
@@ -37,12 +37,12 @@ import type { LeaderAnnouncement, PeerTransport } from './base/peer-port.js';
 import { Readiness } from './health/readiness.js';
 import { Repairs, type Replica, replicaOf } from './maintenance/repairs.js';
 import {
-  asDefect,
-  hasFailed,
-  isStopping,
+  asInternalError,
+  brokerFailed,
+  shuttingDown,
   noLeader,
   notLeader,
-  type Subject,
+  type ErrorSubject,
   unknownPartition,
 } from './base/errors.js';
 import { BrokerListeners } from './listeners.js';
@@ -56,11 +56,11 @@ import { RaftDispatcher } from './raft-dispatcher.js';
 export class Broker {
   readonly id: BrokerId;
   readonly options: BrokerOptions;
-  readonly clock: BrokerParts['clock'];
+  readonly clock: BrokerDependencies['clock'];
   readonly transport: PeerTransport;
   readonly cluster: ClusterHost;
   readonly table: LeaderTable;
-  readonly disk: DiskWatch;
+  readonly disk: DiskMonitor;
   readonly liveness: Liveness;
   readonly peers: Peers;
   readonly failover: Failover;
@@ -70,12 +70,12 @@ export class Broker {
   readonly leadership: Leadership;
   readonly votes: VoteExchange;
   readonly drain: Drain;
-  readonly parking = new Parking();
-  readonly log: BrokerParts['log'];
+  readonly parking = new ParkedMessages();
+  readonly log: BrokerDependencies['log'];
   readonly metrics: BrokerMetrics;
   readonly decompress: Decompress;
   /** Consumer groups that this broker coordinates. */
-  readonly groups = new GroupRegistry();
+  readonly consumerGroups = new GroupRegistry();
   readonly #listeners = new BrokerListeners();
   readonly #factory: RaftGroupFactory;
   readonly #outbox: Outbox;
@@ -90,7 +90,7 @@ export class Broker {
   #failed: BellwetherError | undefined;
   #stopped = false;
 
-  constructor(options: BrokerOptions, parts: BrokerParts) {
+  constructor(options: BrokerOptions, parts: BrokerDependencies) {
     this.id = options.id;
     this.options = options;
     this.clock = parts.clock;
@@ -103,16 +103,18 @@ export class Broker {
     this.votes = new VoteExchange(parts.clock);
     this.#workload = new Workload(parts.clock);
     const oldestWriteMs = (): number => this.#scheduler.oldestWriteMs;
-    this.disk = diskWatchOf(options, parts, oldestWriteMs, (ms) => this.#groupEvents.diskStalled(ms));
+    this.disk = createDiskMonitor(options, parts, oldestWriteMs, (ms) => this.#groupEvents.diskStalled(ms));
     this.liveness = this.#newLiveness();
-    this.table = new LeaderTable(parts.clock, this.isAlive.bind(this), (id) => this.#groupEvents.tell(id));
+    this.table = new LeaderTable(parts.clock, this.isAlive.bind(this), (id) =>
+      this.#groupEvents.deliverPending(id),
+    );
     this.#outbox = this.#newOutbox();
     const repairs = this.#newRepairs();
     this.#scheduler = new Scheduler(parts.clock, parts.journal, this.#outbox, {
-      groupAdvanced: (group) => this.#listeners.groupAdvanced(group),
+      groupAdvanced: (raftGroup) => this.#listeners.groupAdvanced(raftGroup),
       isHeavy: () => this.#workload.isHeavy,
       featureLevel: () => this.cluster.state.featureLevel,
-      mend: (group, damage) => repairs.mend(group, damage),
+      repairSegment: (raftGroup, damage) => repairs.repairSegment(raftGroup, damage),
       failed: (error) => this.#failedBy(error),
     });
     this.#dispatcher = new RaftDispatcher(this, this.#scheduler, (act) => this.#guarded(act));
@@ -120,16 +122,16 @@ export class Broker {
     this.leadership = leadershipOf(this);
     this.#announcer = new Announcer(this.id, parts.clock, {
       announce: (announcement) => this.#announce(announcement),
-      began: (group) => this.leadership.began(group),
+      began: (raftGroup) => this.leadership.began(raftGroup),
     });
     this.balancer = new Balancer(this, options.leaderBalance);
     this.readiness = new Readiness(this, parts.onServing);
     this.#groupEvents = this.#newGroupEvents();
     this.drain = this.#newDrain();
     this.failover = new Failover({
-      ...this.#surroundings,
+      ...this.#commonContext,
       transport: this.transport,
-      recorded: (group, term) => this.cluster.state.leadership.find(group, term),
+      recorded: (raftGroup, term) => this.cluster.state.leadership.find(raftGroup, term),
       isAlive: (id) => this.isAlive(id),
     });
     this.#follower = this.#newFollower(parts);
@@ -142,7 +144,8 @@ export class Broker {
       liveness: this.liveness,
       cluster: this.cluster,
       isServing: () => this.isServing,
-      unsure: () => (this.table.leaderOf(CLUSTER_GROUP) === undefined ? this.clusterElsewhere() : undefined),
+      staleMetadataError: () =>
+        this.table.leaderOf(CLUSTER_GROUP) === undefined ? this.notControllerError() : undefined,
     });
     this.#registerListeners();
   }
@@ -157,7 +160,7 @@ export class Broker {
       this.leadership.timeline,
       this.#announcer,
       this.balancer,
-      { groupAdvanced: ({ id }) => this.table.look(id) },
+      { groupAdvanced: ({ id }) => this.table.notifyWatchers(id) },
       this.failover,
       this.#follower.reassignment,
       { groupAdvanced: ({ id }) => (id === CLUSTER_GROUP ? this.#metadataGroupAdvanced() : undefined) },
@@ -179,13 +182,13 @@ export class Broker {
   }
 
   /** Dependencies that most of the broker's components share. */
-  get #surroundings() {
+  get #commonContext() {
     return {
       self: this.id,
       clock: this.clock,
       table: this.table,
       groups: (): Iterable<RaftGroup> => this.#scheduler.groups.values(),
-      groupOf: (id: GroupId): RaftGroup | undefined => this.group(id),
+      groupOf: (id: RaftGroupId): RaftGroup | undefined => this.raftGroup(id),
     };
   }
 
@@ -193,39 +196,39 @@ export class Broker {
     return new Liveness(this.clock, this.#workload, this.metrics, {
       beat: (lagMs) => {
         this.readiness.beat(lagMs);
-        this.features.look();
+        this.features.update();
       },
       sendHeartbeat: (peer, sequence) => this.transport.sendHeartbeat(peer, sequence),
       isIdle: () => this.#scheduler.isIdle,
       linkUp: (peer) => this.#groupEvents.linkUp(peer),
       linkDown: (peer, cause) => this.#groupEvents.linkDown(peer, cause),
-      linkRenewed: (peer) => this.#groupEvents.linkRenewed(peer),
+      linkReconnected: (peer) => this.#groupEvents.linkReconnected(peer),
     });
   }
 
   #newOutbox(): Outbox {
     const calls = new PeerCalls({
       transport: this.transport,
-      step: (group, message) => this.step(group, message),
-      unanswered: (group, request) =>
-        this.#dispatcher.withRaft(group, (raft, nowMs) => raft.voteUnanswered(nowMs, request)),
+      step: (raftGroup, message) => this.step(raftGroup, message),
+      unanswered: (raftGroup, request) =>
+        this.#dispatcher.withRaft(raftGroup, (raft, nowMs) => raft.voteRequestFailed(nowMs, request)),
       declined: (by) => this.balancer.declined(by),
-      groupOf: (id) => this.group(id),
+      groupOf: (id) => this.raftGroup(id),
       log: this.log,
     });
     return new Outbox(this.transport, this.votes, calls, this.metrics.snapshots);
   }
 
   #newRepairs(): Repairs {
-    const replica = (id: GroupId): Replica | undefined => {
-      const found = this.group(id) ?? this.#factory.unclaimed.get(id);
+    const replica = (id: RaftGroupId): Replica | undefined => {
+      const found = this.raftGroup(id) ?? this.#factory.unclaimed.get(id);
       return found && replicaOf(id, found, this.cluster.state);
     };
     return new Repairs({
       self: this.id,
       transport: this.transport,
       replica,
-      canAsk: (peer) => this.isAlive(peer) && this.features.knowsMoreThanFirst(peer),
+      canRepairFrom: (peer) => this.isAlive(peer) && this.features.isAboveFirstLevel(peer),
       log: this.log,
     });
   }
@@ -233,9 +236,11 @@ export class Broker {
   #newScrub(repairs: Repairs): Scrub {
     const { clock, log } = this;
     const replicas = (): Iterable<Replica> =>
-      [...this.#scheduler.groups.values()].map((group) => replicaOf(group.id, group, this.cluster.state));
+      [...this.#scheduler.groups.values()].map((raftGroup) =>
+        replicaOf(raftGroup.id, raftGroup, this.cluster.state),
+      );
     const failed = (error: unknown): void => this.#failedBy(error);
-    return new Scrub({ clock, repairs, replicas, log, failed }, this.options.scrubPauseMs);
+    return new Scrub({ clock, repairs, replicas, log, failed }, this.options.scrubIntervalMs);
   }
 
   #newGroupEvents(): RaftGroupEvents {
@@ -256,8 +261,8 @@ export class Broker {
 
   #newDrain(): Drain {
     return new Drain({
-      ...this.#surroundings,
-      hurry: (group) => this.hurry(group),
+      ...this.#commonContext,
+      expedite: (raftGroup) => this.expedite(raftGroup),
       begun: () => {
         this.balancer.stop();
         this.readiness.draining();
@@ -266,10 +271,10 @@ export class Broker {
     });
   }
 
-  #newFollower(parts: BrokerParts): MetadataFollower {
+  #newFollower(parts: BrokerDependencies): MetadataFollower {
     return new MetadataFollower({
       ...parts,
-      ...this.#surroundings,
+      ...this.#commonContext,
       space: this.disk.space,
       failed: (error) => this.#failedBy(error),
       unclaimed: this.#factory.unclaimed,
@@ -277,16 +282,16 @@ export class Broker {
       incarnation: this.options.incarnation,
       retentionCheckMs: this.options.retentionCheckMs,
       state: () => this.cluster.state,
-      elsewhere: (group, subject) => this.elsewhere(group, subject),
+      notLeaderError: (raftGroup, subject) => this.notLeaderError(raftGroup, subject),
       createGroup: (id, spec, machine) => this.#createGroup(id, { ...spec, machine, persistCommit: false }),
-      dropGroup: (group) => this.#dropGroup(group),
+      dropGroup: (raftGroup) => this.#dropGroup(raftGroup),
       workload: this.#workload,
       guarded: (act) => this.#guarded(act),
       submit: (command) => submitCommand(this, command, LIMITS.defaultTimeoutMs),
     });
   }
 
-  #newFeatureLevels(raiseFormat: BrokerParts['raiseFormat']): FeatureLevels {
+  #newFeatureLevels(raiseFormat: BrokerDependencies['raiseFormat']): FeatureLevels {
     return new FeatureLevels(this.options, {
       self: this.id,
       clock: this.clock,
@@ -340,7 +345,7 @@ export class Broker {
   }
 
   #failedBy(error: unknown): void {
-    this.fail(error instanceof BellwetherError ? error : asDefect(error));
+    this.fail(error instanceof BellwetherError ? error : asInternalError(error));
   }
 
   /** Whether the broker is running, that is, has neither failed nor been stopped. */
@@ -350,8 +355,8 @@ export class Broker {
 
   /** Throws if the broker has failed or has been stopped. */
   checkServing(): void {
-    if (this.#failed !== undefined) throw hasFailed(this.id, this.#failed);
-    if (this.#stopped) throw isStopping(this.id);
+    if (this.#failed !== undefined) throw brokerFailed(this.id, this.#failed);
+    if (this.#stopped) throw shuttingDown(this.id);
   }
 
   isAlive(broker: BrokerId): boolean {
@@ -362,14 +367,14 @@ export class Broker {
    * Returns this broker's replica of a Raft group, if any. This is not a plain lookup: it first delivers the
    * group's pending link events, so that the group knows which peers are up.
    */
-  group(id: GroupId): RaftGroup | undefined {
-    this.#groupEvents.tell(id);
+  raftGroup(id: RaftGroupId): RaftGroup | undefined {
+    this.#groupEvents.deliverPending(id);
     return this.#scheduler.groups.get(id);
   }
 
   /** Delivers a message to its Raft group. Messages for unknown groups are dropped. */
-  step(group: GroupId, message: Message): void {
-    this.#dispatcher.step(group, message);
+  step(raftGroup: RaftGroupId, message: Message): void {
+    this.#dispatcher.step(raftGroup, message);
   }
 
   /** Handles an announcement that broker `from` has become the leader of a Raft group or has stepped down. */
@@ -385,7 +390,7 @@ export class Broker {
   assignment(topic: string, partition: number): PartitionAssignment {
     const assignment = this.cluster.state.partition(topic, partition);
     if (assignment !== undefined) return assignment;
-    this.checkInformed();
+    this.checkMetadataCurrent();
     throw unknownPartition({ topic, partition });
   }
 
@@ -395,23 +400,23 @@ export class Broker {
    *
    * @throws BellwetherError NO_LEADER, or NOT_LEADER with the controller as the leader hint
    */
-  checkInformed(): void {
+  checkMetadataCurrent(): void {
     const hasController = this.table.leaderOf(CLUSTER_GROUP) !== undefined;
-    if (this.cluster.state.clusterId === '' || !hasController) throw this.clusterElsewhere();
+    if (this.cluster.state.clusterId === '' || !hasController) throw this.notControllerError();
   }
 
   /** Returns this broker's replica of a partition, or undefined if it has none. */
-  replica(group: GroupId): PartitionHost | undefined {
-    return this.#follower.partitions.get(group);
+  replica(raftGroup: RaftGroupId): PartitionHost | undefined {
+    return this.#follower.partitions.get(raftGroup);
   }
 
   /**
    * Bypasses throttling for a partition that a client needs: creates its replica and delivers its pending link
    * events immediately.
    */
-  hurry(group: GroupId): void {
-    this.partitions.hurry(group);
-    this.#groupEvents.tell(group);
+  expedite(raftGroup: RaftGroupId): void {
+    this.partitions.expedite(raftGroup);
+    this.#groupEvents.deliverPending(raftGroup);
   }
 
   /** The partition replicas that this broker hosts. */
@@ -423,15 +428,15 @@ export class Broker {
    * Creates the error for a request that must go to the leader: NOT_LEADER with a leader hint, NO_LEADER if no
    * other leader is known, or UNKNOWN_TOPIC_OR_PARTITION if the partition was deleted.
    */
-  elsewhere(group: GroupId, subject: Subject): BellwetherError {
-    const leader = this.table.leaderOf(group);
-    if (this.cluster.state.isDeleted(group)) return unknownPartition(subject);
+  notLeaderError(raftGroup: RaftGroupId, subject: ErrorSubject): BellwetherError {
+    const leader = this.table.leaderOf(raftGroup);
+    if (this.cluster.state.isDeleted(raftGroup)) return unknownPartition(subject);
     if (leader === undefined || leader.leader === this.id) return noLeader(subject);
     return notLeader(this.id, subject, leader, this.cluster.state.brokers.get(leader.leader)?.address);
   }
 
-  clusterElsewhere(): BellwetherError {
-    return this.elsewhere(CLUSTER_GROUP, CLUSTER_SUBJECT);
+  notControllerError(): BellwetherError {
+    return this.notLeaderError(CLUSTER_GROUP, CLUSTER_SUBJECT);
   }
 
   /**
@@ -442,11 +447,11 @@ export class Broker {
     try {
       act();
     } catch (error) {
-      this.fail(asDefect(error));
+      this.fail(asInternalError(error));
     }
   }
 
-  #createGroup(id: GroupId, spec: GroupSpec): RaftGroup {
+  #createGroup(id: RaftGroupId, spec: GroupSpec): RaftGroup {
     const host = this.#factory.create(id, spec);
     const alive = this.peers.ids.filter((peer) => this.liveness.isUp(peer));
     host.raft.start(this.clock.monotonicMs(), alive);
@@ -455,10 +460,10 @@ export class Broker {
     return host;
   }
 
-  #dropGroup(group: GroupId): void {
-    this.#listeners.groupDropped(group);
-    const onDisk = this.#factory.forget(group);
-    if (onDisk || this.group(group) !== undefined) this.#scheduler.remove(group);
+  #dropGroup(raftGroup: RaftGroupId): void {
+    this.#listeners.groupDropped(raftGroup);
+    const onDisk = this.#factory.forget(raftGroup);
+    if (onDisk || this.raftGroup(raftGroup) !== undefined) this.#scheduler.remove(raftGroup);
   }
 
   #metadataGroupAdvanced(): void {

@@ -1,7 +1,7 @@
 /** Dispatches a broker's internal events to the registered components, in registration order. */
 
 import type { ClusterChange } from '../cluster/cluster-types.js';
-import type { GroupId } from '../raft/types.js';
+import type { RaftGroupId } from '../raft/types.js';
 import type { ClusterEvents } from './metadata/cluster-host.js';
 import type { RaftGroup } from './multiraft/raft-group.js';
 
@@ -10,7 +10,7 @@ export interface RaftGroupListener {
   /** Called after the ready loop has processed the group. */
   groupAdvanced?(group: RaftGroup): void;
   /** Called before the group's replica is removed from this broker. */
-  forget?(group: GroupId): void;
+  forget?(group: RaftGroupId): void;
 }
 
 /** A component with timers or background work. */
@@ -39,7 +39,7 @@ export class BrokerListeners implements ClusterEvents {
     for (const listener of this.#raftGroups) listener.groupAdvanced?.(group);
   }
 
-  groupDropped(group: GroupId): void {
+  groupDropped(group: RaftGroupId): void {
     for (const listener of this.#raftGroups) listener.forget?.(group);
   }
 

@@ -6,20 +6,20 @@
 import type { ClusterChange } from '../cluster/cluster-types.js';
 import type { ClusterState } from '../cluster/cluster-state.js';
 import type { BrokerId } from '../raft/types.js';
-import type { BrokerParts } from './base/broker-options.js';
+import type { BrokerDependencies } from './base/broker-options.js';
 import type { ClusterEvents } from './metadata/cluster-host.js';
 import type { LeaderTable } from './base/leader-table.js';
 import { type CleanerContext, LogCleaner } from './maintenance/log-cleaner.js';
-import type { Parking } from './multiraft/parking.js';
+import type { ParkedMessages } from './multiraft/parked-messages.js';
 import { Partitions, type PartitionsContext } from './partition/partitions.js';
 import { Reassignment, type ReassignmentContext } from './partition/reassignment.js';
 import { Retention } from './maintenance/retention.js';
 
 export interface FollowerContext extends PartitionsContext, ReassignmentContext, CleanerContext {
   state(): ClusterState;
-  readonly log: BrokerParts['log'];
+  readonly log: BrokerDependencies['log'];
   readonly table: LeaderTable;
-  readonly parking: Parking;
+  readonly parking: ParkedMessages;
   /** Interval between retention checks. See `BrokerOptions.retentionCheckMs`. */
   readonly retentionCheckMs: number | undefined;
 }
@@ -54,24 +54,24 @@ export class MetadataFollower implements ClusterEvents {
     this.partitions.metadataChanged(changes);
     this.reassignment.metadataChanged(changes);
     for (const { kind, ...change } of changes) {
-      if ('broker' in change) this.#mayHaveAnotherDisk([change.broker.id]);
-      if (kind === 'topicCreated' || kind === 'topicDeleted') this.#forgetGoneGroups();
+      if ('broker' in change) this.#resetPeerProgress([change.broker.id]);
+      if (kind === 'topicCreated' || kind === 'topicDeleted') this.#forgetDeletedGroups();
     }
   }
 
   restored(): void {
     const state = this.#context.state();
-    this.partitions.adopt();
-    this.reassignment.lookAtAll();
-    this.#mayHaveAnotherDisk(state.brokers.keys());
-    this.#forgetGoneGroups();
+    this.partitions.reconcileAll();
+    this.reassignment.recheckAll();
+    this.#resetPeerProgress(state.brokers.keys());
+    this.#forgetDeletedGroups();
   }
 
   /**
    * Resets the replication progress of brokers whose disk may have been replaced, because they may have lost
    * acknowledged entries (B12).
    */
-  #mayHaveAnotherDisk(brokers: Iterable<BrokerId>): void {
+  #resetPeerProgress(brokers: Iterable<BrokerId>): void {
     for (const id of brokers) for (const { raft } of this.#context.groups()) raft.peerReplaced(id);
   }
 
@@ -79,10 +79,10 @@ export class MetadataFollower implements ClusterEvents {
    * Removes deleted partitions from the leader table, and discards parked messages for Raft groups that this broker
    * will not host.
    */
-  #forgetGoneGroups(): void {
+  #forgetDeletedGroups(): void {
     const { table, parking } = this.#context;
     const state = this.#context.state();
     table.forgetAll((group) => state.isDeleted(group));
-    parking.forget((group) => group < state.nextGroup && !this.partitions.isAwaited(group));
+    parking.forget((group) => group < state.nextGroup && !this.partitions.isQueued(group));
   }
 }

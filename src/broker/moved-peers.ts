@@ -27,13 +27,13 @@ export class MovedPeers {
    * Registers the peers whose address was already outdated at the previous check. The delay gives a peer time to
    * register itself, which normally takes milliseconds.
    */
-  async look(): Promise<void> {
+  async check(): Promise<void> {
     const moved = this.#broker.peers.moved();
-    for (const peer of moved) if (this.#moved.includes(peer.id)) await this.#enter(peer);
+    for (const peer of moved) if (this.#moved.includes(peer.id)) await this.#register(peer);
     this.#moved = moved.map(({ id }) => id);
   }
 
-  async #enter({ id, incarnation, address, peerAddress, rack }: BrokerRegistration): Promise<void> {
+  async #register({ id, incarnation, address, peerAddress, rack }: BrokerRegistration): Promise<void> {
     const { table, log } = this.#broker;
     const controller = table.leaderOf(CLUSTER_GROUP)?.leader;
     // A peer that can reach the controller should register itself, because its client address may have changed too.

@@ -11,36 +11,36 @@ import {
   type BrokerId,
   type Entry,
   ENTRY_KIND,
-  type GroupId,
+  type RaftGroupId,
   type LogIndex,
 } from '../raft/types.js';
 import type { Broker } from './broker.js';
-import { cleaningOf } from './maintenance/cleaned-replicas.js';
-import { CLUSTER_GROUP, type EncodedCommand, spreads } from './metadata/cluster-host.js';
-import { needsRoom } from './leadership/disk-hand-over.js';
+import { cleanerProgressOf } from './maintenance/cleaned-replicas.js';
+import { CLUSTER_GROUP, type EncodedCommand, requiresPropagation } from './metadata/cluster-host.js';
+import { requiresDiskSpace } from './leadership/disk-full-transfers.js';
 import { LIMITS } from './base/limits.js';
 import type { PartitionHost } from './partition/partition-host.js';
-import { isStopping } from './base/errors.js';
+import { shuttingDown } from './base/errors.js';
 import type {
   InGroup,
   LeaderAnnouncement,
   PeerEvents,
   PeerIdentity,
-  ReplicaCleaning,
+  CleanerProgress,
   SubmitRequest,
   SubmitResult,
   TransferRequest,
 } from './base/peer-port.js';
 
 /** Maximum bytes of entries in one response to a peer that is repairing a segment. */
-const REPAIR_BYTES_MAX = 1_048_576;
+const REPAIR_RESPONSE_BYTES_MAX = 1_048_576;
 
 const EMPTY = new Uint8Array(0);
 
 export class PeerHandler implements PeerEvents {
   readonly #broker: Broker;
-  readonly #refusedBy = new Set<BrokerId>();
-  #waitSaidMs = -Infinity;
+  readonly #rejectedBy = new Set<BrokerId>();
+  #lastWaitLogMs = -Infinity;
 
   constructor(broker: Broker) {
     this.#broker = broker;
@@ -64,15 +64,15 @@ export class PeerHandler implements PeerEvents {
   admit(peer: PeerIdentity): void {
     this.#broker.checkServing();
     this.#broker.peers.admit(peer);
-    this.#broker.features.heard(peer);
+    this.#broker.features.recordPeer(peer);
   }
 
-  reaches(peer: BrokerId): boolean {
-    return !this.#broker.disk.isSlow && this.#broker.liveness.reaches(peer);
+  isConnectedTo(peer: BrokerId): boolean {
+    return !this.#broker.disk.isSlow && this.#broker.liveness.isConnectedTo(peer);
   }
 
   dataStreamOpened(peer: BrokerId): void {
-    this.#refusedBy.delete(peer);
+    this.#rejectedBy.delete(peer);
     this.#broker.liveness.dataStream(peer, true);
   }
 
@@ -88,8 +88,8 @@ export class PeerHandler implements PeerEvents {
     this.#broker.liveness.heartbeatStream(peer, false);
   }
 
-  heartbeatStreamRenewing(peer: BrokerId): void {
-    this.#broker.liveness.heartbeatStreamRenewing(peer);
+  heartbeatStreamReconnecting(peer: BrokerId): void {
+    this.#broker.liveness.heartbeatStreamReconnecting(peer);
   }
 
   heartbeatConfirmed(peer: BrokerId, sequence: number): void {
@@ -100,7 +100,7 @@ export class PeerHandler implements PeerEvents {
    * Handles a peer's rejection of this broker. A single peer may itself be misconfigured, so this broker normally
    * fails only if a majority of its peers reject it.
    */
-  refusedByPeer(peer: BrokerId, { message, metadata }: BellwetherError): void {
+  rejectedByPeer(peer: BrokerId, { message, metadata }: BellwetherError): void {
     const { id, options, cluster, peers, log } = this.#broker;
     log('a peer rejected this broker', { peer, reason: message });
     // The peer has moved and a different broker now listens at its old address, so the rejection did not come from
@@ -112,14 +112,14 @@ export class PeerHandler implements PeerEvents {
       this.#waitToBeAdded(peer, message);
       return;
     }
-    this.#refusedBy.add(peer);
-    const refusing = peers.ids.filter((each) => this.#refusedBy.has(each));
+    this.#rejectedBy.add(peer);
+    const rejecting = peers.ids.filter((each) => this.#rejectedBy.has(each));
     // One report of a duplicate process is enough. The other peers may be down, and could accept this process in
     // place of the original after the original exits.
-    const isDouble = metadata['refusal'] === 'RUNS_ELSEWHERE';
-    if (isDouble || refusing.length * 2 > peers.ids.length) {
-      const who = isDouble ? `${peer} rejected this process` : `a majority of peers rejected broker ${id}`;
-      const text = `${who}: ${message}; ${this.#whatNext(metadata['refusal'])}`;
+    const isDuplicate = metadata['refusal'] === 'RUNS_ELSEWHERE';
+    if (isDuplicate || rejecting.length * 2 > peers.ids.length) {
+      const who = isDuplicate ? `${peer} rejected this process` : `a majority of peers rejected broker ${id}`;
+      const text = `${who}: ${message}; ${this.#remedyFor(metadata['refusal'])}`;
       this.#broker.fail(new BellwetherError('CLUSTER_MISMATCH', text, { metadata: { ...metadata } }));
     }
   }
@@ -132,8 +132,8 @@ export class PeerHandler implements PeerEvents {
     const { clock, log } = this.#broker;
     const next = `run ${this.#addCommand}`;
     const nowMs = clock.monotonicMs();
-    if (nowMs < this.#waitSaidMs + LIMITS.waitLogMs) return;
-    this.#waitSaidMs = nowMs;
+    if (nowMs < this.#lastWaitLogMs + LIMITS.waitLogMs) return;
+    this.#lastWaitLogMs = nowMs;
     log('waiting to be added to the cluster', { peer, reason, next }, 'warn');
   }
 
@@ -142,7 +142,7 @@ export class PeerHandler implements PeerEvents {
     return `"bellwether broker add ${id}=${peerAddress}"`;
   }
 
-  #whatNext(refusal: string | undefined): string {
+  #remedyFor(refusal: string | undefined): string {
     switch (refusal) {
       case 'UNKNOWN':
         return `run ${this.#addCommand}, then start the broker with --join`;
@@ -182,21 +182,21 @@ export class PeerHandler implements PeerEvents {
   ): Promise<readonly InGroup<VoteReply>[]> {
     // Do not wait for votes from deleted Raft groups, which never respond. Groups that are not created yet must not
     // delay existing groups either, because creating them may depend on an election in the metadata group.
-    const here = requests.filter(({ group }) => this.#isHere(group));
-    const coming = requests.filter(({ group }) => !this.#isHere(group) && !this.#wasCreated(group));
-    const answers = this.#broker.votes.collect(here.length > 0 ? here : coming);
+    const here = requests.filter(({ group }) => this.#isHosted(group));
+    const coming = requests.filter(({ group }) => !this.#isHosted(group) && !this.#wasCreated(group));
+    const responses = this.#broker.votes.collect(here.length > 0 ? here : coming);
     for (const { group, message } of [...here, ...coming]) this.#stepOrPark(group, message);
-    return answers;
+    return responses;
   }
 
   campaignsOrdered(_from: BrokerId, orders: readonly InGroup<TimeoutNow>[]): void {
     // Reject the request during shutdown, so that the sender does not wait for an election.
-    if (this.#broker.drain.hasBegun) throw isStopping(this.#broker.id);
+    if (this.#broker.drain.hasBegun) throw shuttingDown(this.#broker.id);
     const { space } = this.#broker.disk;
-    const declined = space.isShort ? orders.filter(needsRoom) : [];
+    const declined = space.isLow ? orders.filter(requiresDiskSpace) : [];
     for (const { group, message } of orders.filter((order) => !declined.includes(order))) {
-      const host = this.#broker.group(group);
-      if (host !== undefined) this.#broker.leadership.timeline.ordered(host, message);
+      const host = this.#broker.raftGroup(group);
+      if (host !== undefined) this.#broker.leadership.timeline.timeoutNowReceived(host, message);
       this.#broker.step(group, message);
     }
     // Throw DISK_FULL so that the sender aborts the declined transfers.
@@ -204,7 +204,7 @@ export class PeerHandler implements PeerEvents {
   }
 
   transferRequested({ group, term, target, maxBlockMs }: TransferRequest): void {
-    const host = this.#broker.group(group);
+    const host = this.#broker.raftGroup(group);
     if (host === undefined || host.raft.role !== 'leader' || host.raft.term !== term) {
       throw this.#notLeader(group);
     }
@@ -217,10 +217,10 @@ export class PeerHandler implements PeerEvents {
     const checked = checkPayload(request);
     if ('kind' in checked) {
       const host = this.#broker.cluster;
-      const command: EncodedCommand = { payload, spreads: spreads(checked) };
-      return host.append(command, timeoutMs, () => this.#broker.clusterElsewhere());
+      const command: EncodedCommand = { payload, requiresPropagation: requiresPropagation(checked) };
+      return host.append(command, timeoutMs, () => this.#broker.notControllerError());
     }
-    checkNoMembers(this.#broker.groups, group, checked);
+    checkNoMembers(this.#broker.consumerGroups, group, checked);
     const index = await this.#partition(group).commitOffset(checked, timeoutMs);
     return { index, result: EMPTY };
   }
@@ -229,21 +229,21 @@ export class PeerHandler implements PeerEvents {
    * Returns committed entries to a peer that is repairing a segment. Local corruption does not trigger a repair
    * here, because the two brokers could deadlock waiting for each other.
    */
-  async entriesRequested(group: GroupId, from: LogIndex): Promise<readonly Entry[]> {
+  async entriesRequested(group: RaftGroupId, from: LogIndex): Promise<readonly Entry[]> {
     this.#broker.checkServing();
-    const host = this.#broker.group(group);
+    const host = this.#broker.raftGroup(group);
     if (host === undefined || from < host.log.firstIndex || from > host.appliedIndex) return [];
-    return host.log.readEntries(from, asLogIndex(host.appliedIndex + 1), REPAIR_BYTES_MAX, false);
+    return host.log.readEntries(from, asLogIndex(host.appliedIndex + 1), REPAIR_RESPONSE_BYTES_MAX, false);
   }
 
-  cleaningRequested(group: GroupId): ReplicaCleaning {
+  cleaningRequested(group: RaftGroupId): CleanerProgress {
     this.#broker.checkServing();
-    return cleaningOf(this.#partition(group).group);
+    return cleanerProgressOf(this.#partition(group).group);
   }
 
   async offsetsRequested(
     consumerGroup: string,
-    groups: readonly GroupId[],
+    groups: readonly RaftGroupId[],
     timeoutMs: number,
   ): Promise<readonly (ConsumerGroupOffset | undefined)[]> {
     this.#broker.checkServing();
@@ -251,26 +251,26 @@ export class PeerHandler implements PeerEvents {
     return Promise.all(partitions.map((partition) => partition.committedOffset(consumerGroup, timeoutMs)));
   }
 
-  #partition(group: GroupId): PartitionHost {
+  #partition(group: RaftGroupId): PartitionHost {
     const partition = this.#broker.replica(group);
     if (partition === undefined) throw this.#notLeader(group);
     return partition;
   }
 
-  #notLeader(group: GroupId): BellwetherError {
+  #notLeader(group: RaftGroupId): BellwetherError {
     const subject = this.#broker.cluster.state.assignment(group) ?? {
       topic: `group ${String(group)}`,
       partition: 0,
     };
-    return this.#broker.elsewhere(group, subject);
+    return this.#broker.notLeaderError(group, subject);
   }
 
   /**
    * Delivers a message to its Raft group, or parks it if the group has not been created yet. Messages for deleted
    * groups are dropped.
    */
-  #stepOrPark(group: GroupId, message: Replication | VoteRequest): void {
-    if (this.#isHere(group) || this.#wasCreated(group)) this.#broker.step(group, message);
+  #stepOrPark(group: RaftGroupId, message: Replication | VoteRequest): void {
+    if (this.#isHosted(group) || this.#wasCreated(group)) this.#broker.step(group, message);
     else this.#broker.parking.park(group, message);
   }
 
@@ -278,13 +278,13 @@ export class PeerHandler implements PeerEvents {
    * Returns whether this broker hosts the Raft group. A queued replica is created immediately, because a peer's
    * message means that there is data to replicate.
    */
-  #isHere(group: GroupId): boolean {
-    this.#broker.partitions.hurry(group);
-    return this.#broker.group(group) !== undefined;
+  #isHosted(group: RaftGroupId): boolean {
+    this.#broker.partitions.expedite(group);
+    return this.#broker.raftGroup(group) !== undefined;
   }
 
-  #wasCreated(group: GroupId): boolean {
-    return group < this.#broker.cluster.state.nextGroup && !this.#broker.partitions.isAwaited(group);
+  #wasCreated(group: RaftGroupId): boolean {
+    return group < this.#broker.cluster.state.nextGroup && !this.#broker.partitions.isQueued(group);
   }
 }
 

@@ -4,10 +4,10 @@
  * order, and before it handles its next message or request.
  */
 
-import type { BrokerId, GroupId } from '../raft/types.js';
+import type { BrokerId, RaftGroupId } from '../raft/types.js';
 import type { Announcer } from './leadership/announcer.js';
 import type { Balancer } from './leadership/balancer.js';
-import type { BrokerParts } from './base/broker-options.js';
+import type { BrokerDependencies } from './base/broker-options.js';
 import type { Clock } from './base/clock.js';
 import { CLUSTER_GROUP } from './metadata/cluster-host.js';
 import type { RaftGroup } from './multiraft/raft-group.js';
@@ -16,7 +16,11 @@ import type { Leadership } from './leadership/leadership.js';
 import { LIMITS } from './base/limits.js';
 import type { Liveness, SuspicionCause } from './peers/liveness.js';
 import type { Outbox } from './multiraft/outbox.js';
-import { type Pace, PacedGroups, type PacedGroupsContext } from './multiraft/paced-groups.js';
+import {
+  type ThrottleConfig,
+  ThrottledGroups,
+  type ThrottledGroupsContext,
+} from './multiraft/throttled-groups.js';
 import type { Scheduler } from './multiraft/scheduler.js';
 import type { Workload } from './base/workload.js';
 
@@ -24,12 +28,18 @@ import type { Workload } from './base/workload.js';
  * Throttle for notifying idle Raft groups of a failed peer while other groups are active: about 1,000 groups per
  * second.
  */
-const IDLE_GROUPS_PACE: Pace = { atOnceMax: 0, unsettledMax: 40, lookMs: 40, takeMs: 50, isGentle: true };
+const IDLE_GROUPS_THROTTLE: ThrottleConfig = {
+  burstMax: 0,
+  unsettledMax: 40,
+  intervalMs: 40,
+  timeSliceMs: 50,
+  isBackground: true,
+};
 /**
  * Time after its last write for which a Raft group counts as active. A group is also active while a client is
  * waiting for its leader.
  */
-const IN_USE_MS = 60_000;
+const ACTIVE_GROUP_WINDOW_MS = 60_000;
 
 export interface GroupEventsContext {
   readonly clock: Clock;
@@ -41,7 +51,7 @@ export interface GroupEventsContext {
   readonly outbox: Outbox;
   readonly scheduler: Scheduler;
   readonly workload: Workload;
-  readonly log: BrokerParts['log'];
+  readonly log: BrokerDependencies['log'];
   /** Runs a function and fails the broker if it throws. */
   guarded(act: () => void): void;
 }
@@ -57,22 +67,22 @@ interface GroupEvent {
 export class RaftGroupEvents {
   readonly #context: GroupEventsContext;
   /** The oldest undelivered event of each Raft group. */
-  readonly #untold = new Map<GroupId, GroupEvent>();
+  readonly #pending = new Map<RaftGroupId, GroupEvent>();
   #newest: GroupEvent | undefined;
-  readonly #urgent: PacedGroups;
-  readonly #idle: PacedGroups;
+  readonly #urgent: ThrottledGroups;
+  readonly #idle: ThrottledGroups;
 
   constructor(context: GroupEventsContext) {
     this.#context = context;
     const { clock, workload } = context;
-    const paced: PacedGroupsContext = {
+    const defaults: ThrottledGroupsContext = {
       clock,
       workload,
-      look: (id: GroupId) => this.#tellInTurn(id),
+      processGroup: (id: RaftGroupId) => this.#deliverAndTick(id),
       isSettled: () => true,
     };
-    this.#urgent = new PacedGroups(paced);
-    this.#idle = new PacedGroups({ ...paced, pace: IDLE_GROUPS_PACE });
+    this.#urgent = new ThrottledGroups(defaults);
+    this.#idle = new ThrottledGroups({ ...defaults, throttle: IDLE_GROUPS_THROTTLE });
   }
 
   linkUp(peer: BrokerId): void {
@@ -87,11 +97,11 @@ export class RaftGroupEvents {
   /**
    * Handles a stream that reconnected while the link stayed up. Messages sent on the old stream may have been lost.
    */
-  linkRenewed(peer: BrokerId): void {
+  linkReconnected(peer: BrokerId): void {
     const { outbox, announcer, log } = this.#context;
     log('reconnected to a peer', { peer });
     outbox.announce(peer, announcer.announcements);
-    this.#eachGroup(({ raft }, nowMs) => raft.peerRenewed(nowMs, peer));
+    this.#eachGroup(({ raft }, nowMs) => raft.peerReconnected(nowMs, peer));
   }
 
   linkDown(peer: BrokerId, cause: SuspicionCause): void {
@@ -112,10 +122,10 @@ export class RaftGroupEvents {
   }
 
   /** Delivers a Raft group's pending events immediately. */
-  tell(id: GroupId): void {
-    const oldest = this.#untold.get(id);
+  deliverPending(id: RaftGroupId): void {
+    const oldest = this.#pending.get(id);
     if (oldest === undefined) return;
-    this.#untold.delete(id);
+    this.#pending.delete(id);
     const { scheduler, clock } = this.#context;
     const group = scheduler.groups.get(id);
     if (group === undefined) return;
@@ -131,8 +141,8 @@ export class RaftGroupEvents {
   }
 
   /** Discards the pending events of a deleted Raft group. A recreated group starts with the current link states. */
-  forget(id: GroupId): void {
-    this.#untold.delete(id);
+  forget(id: RaftGroupId): void {
+    this.#pending.delete(id);
   }
 
   /**
@@ -141,30 +151,30 @@ export class RaftGroupEvents {
    * @param idleRate Delivery rate for idle groups while other groups have clients. Use 'slowly' if the idle groups'
    * elections would delay those clients.
    */
-  #eachGroup(act: Act, idlePace: 'quickly' | 'slowly' = 'quickly'): void {
+  #eachGroup(act: Act, idleRate: 'quickly' | 'slowly' = 'quickly'): void {
     const { scheduler, table, clock } = this.#context;
     const event: GroupEvent = { act, next: undefined };
     if (this.#newest !== undefined) this.#newest.next = event;
     this.#newest = event;
-    const sinceMs = clock.monotonicMs() - IN_USE_MS;
-    const inUse: GroupId[] = [];
-    const idle: GroupId[] = [];
+    const sinceMs = clock.monotonicMs() - ACTIVE_GROUP_WINDOW_MS;
+    const inUse: RaftGroupId[] = [];
+    const idle: RaftGroupId[] = [];
     for (const { id, writtenMs } of scheduler.groups.values()) {
-      if (!this.#untold.has(id)) this.#untold.set(id, event);
+      if (!this.#pending.has(id)) this.#pending.set(id, event);
       const isInUse = id === CLUSTER_GROUP || writtenMs >= sinceMs || table.isWatched(id);
       (isInUse ? inUse : idle).push(id);
     }
     const hasClients = inUse.some((id) => id !== CLUSTER_GROUP);
-    const isSlow = idlePace === 'slowly' && hasClients && idle.length > LIMITS.groupsPace.atOnceMax;
+    const isSlow = idleRate === 'slowly' && hasClients && idle.length > LIMITS.groupsThrottle.burstMax;
     this.#urgent.add(isSlow ? inUse : inUse.concat(idle));
     if (isSlow) this.#idle.add(idle);
     scheduler.wakeOutbox();
     table.livenessChanged();
   }
 
-  #tellInTurn(id: GroupId): void {
-    if (!this.#untold.has(id)) return;
-    this.tell(id);
+  #deliverAndTick(id: RaftGroupId): void {
+    if (!this.#pending.has(id)) return;
+    this.deliverPending(id);
     const raft = this.#context.scheduler.groups.get(id)?.raft;
     const nowMs = this.#context.clock.monotonicMs();
     // Start an election that is already due now, instead of waiting for the scheduler's timer.

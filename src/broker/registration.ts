@@ -7,7 +7,7 @@ import { ENTRY_KIND } from '../raft/types.js';
 import { checkResult, CLUSTER_GROUP } from './metadata/cluster-host.js';
 import { LIMITS } from './base/limits.js';
 import { MovedPeers } from './moved-peers.js';
-import { asDefect } from './base/errors.js';
+import { asInternalError } from './base/errors.js';
 import { submitCommand } from './metadata/submit.js';
 
 /**
@@ -25,30 +25,30 @@ const CONTROLLER_WAIT_MS = 1_000;
  * declared lost while it was down then either rejoins or exits.
  */
 export async function register(broker: Broker): Promise<boolean> {
-  const entered = enter(broker);
-  void entered.then(
-    () => stayEntered(broker),
+  const registered = registerWithController(broker);
+  void registered.then(
+    () => maintainRegistration(broker),
     () => undefined,
   );
   // Wait for the first ready loop pass, which applies the committed metadata that is stored on disk.
   await new Promise<void>((resolve) => {
     broker.clock.defer(resolve);
   });
-  if (!standsInMetadata(broker)) return entered;
-  entered.catch((error: unknown) => {
-    broker.fail(asDefect(error));
+  if (!isRegistered(broker)) return registered;
+  registered.catch((error: unknown) => {
+    broker.fail(asInternalError(error));
   });
   return true;
 }
 
-function standsInMetadata(broker: Broker): boolean {
+function isRegistered(broker: Broker): boolean {
   const { id, options, cluster } = broker;
   const isKnown = cluster.state.brokers.get(id)?.incarnation === options.incarnation;
-  return cluster.state.clusterId !== '' && isKnown && !isMisplaced(broker);
+  return cluster.state.clusterId !== '' && isKnown && !hasStaleRegistration(broker);
 }
 
 /** Returns whether the broker is registered with its current incarnation but with a different address or rack. */
-function isMisplaced({ id, options, peerAddress, cluster }: Broker): boolean {
+function hasStaleRegistration({ id, options, peerAddress, cluster }: Broker): boolean {
   const { incarnation, address, rack } = options;
   const known = cluster.state.brokers.get(id);
   if (known?.incarnation !== incarnation) return false;
@@ -64,30 +64,30 @@ function isMisplaced({ id, options, peerAddress, cluster }: Broker): boolean {
  *
  * The broker also registers again if a peer's delayed registration on its behalf has overwritten its own.
  */
-async function stayEntered(broker: Broker): Promise<void> {
+async function maintainRegistration(broker: Broker): Promise<void> {
   let wasWrong = false;
   const moved = new MovedPeers(broker);
   while (broker.isServing) {
     await pause(broker, LIMITS.rejoinRetryMs);
     // Require two consecutive failed checks. The condition also holds briefly between a new controller's
     // announcement and its first append.
-    const isWrong = isLeftOut(broker) || isMisplaced(broker);
+    const isWrong = isExcludedFromMetadataGroup(broker) || hasStaleRegistration(broker);
     if (isWrong && wasWrong) {
       broker.log(
         'the controller is not replicating to this broker or has an outdated address for it; registering again',
         {},
         'warn',
       );
-      await enter(broker).catch((error: unknown) => {
-        broker.fail(asDefect(error));
+      await registerWithController(broker).catch((error: unknown) => {
+        broker.fail(asInternalError(error));
       });
     }
     wasWrong = isWrong;
-    await moved.look();
+    await moved.check();
   }
 }
 
-function isLeftOut({ id, table, cluster }: Broker): boolean {
+function isExcludedFromMetadataGroup({ id, table, cluster }: Broker): boolean {
   const controller = table.leaderOf(CLUSTER_GROUP);
   return controller !== undefined && controller.leader !== id && cluster.group.raft.leader === undefined;
 }
@@ -102,7 +102,7 @@ function pause({ clock }: Broker, ms: number): Promise<void> {
  * Registers with the controller, retrying for as long as the broker runs. Fails the broker if it is registered with
  * a different incarnation, because a wiped disk must not vote in place of the old one (KIP-853).
  */
-async function enter(broker: Broker): Promise<boolean> {
+async function registerWithController(broker: Broker): Promise<boolean> {
   const { id, options, peerAddress } = broker;
   const { incarnation, address, rack } = options;
   const command: RegisterBroker = { kind: 'registerBroker', id, incarnation, address, peerAddress, rack };
@@ -111,8 +111,8 @@ async function enter(broker: Broker): Promise<boolean> {
     try {
       const controller = await broker.table.waitFor(CLUSTER_GROUP, CONTROLLER_WAIT_MS, () => true);
       if (controller === undefined) {
-        sayWaiting(broker);
-        await enterUnheard(broker, command);
+        logUnreachablePeers(broker);
+        await registerViaPeers(broker, command);
       }
       await submitCommand(broker, command, LIMITS.defaultTimeoutMs);
       // Status REPLACING means that this disk was declared lost. The broker may rejoin after all Raft groups have
@@ -136,7 +136,7 @@ async function enter(broker: Broker): Promise<boolean> {
 }
 
 /** Logs the peers that are unreachable. Called on each registration attempt, which happens every few seconds. */
-function sayWaiting(broker: Broker): void {
+function logUnreachablePeers(broker: Broker): void {
   const missing = broker.peers.ids.filter((peer) => !broker.isAlive(peer));
   if (missing.length > 0) broker.log(`waiting for ${missing.join(', ')}`, {}, 'info');
 }
@@ -149,7 +149,7 @@ function sayWaiting(broker: Broker): void {
  * Peers that have already acknowledged a heartbeat are skipped, because sending to them could displace another
  * process that has taken over this broker's ID.
  */
-async function enterUnheard(broker: Broker, command: RegisterBroker): Promise<void> {
+async function registerViaPeers(broker: Broker, command: RegisterBroker): Promise<void> {
   const { peers, liveness, transport } = broker;
   const payload = encodeCommand(command);
   const request = { group: CLUSTER_GROUP, kind: ENTRY_KIND.CLUSTER_COMMAND, payload };
@@ -157,6 +157,6 @@ async function enterUnheard(broker: Broker, command: RegisterBroker): Promise<vo
     .filter((peer) => liveness.lastConfirmedMs(peer) === undefined)
     .map((peer) => transport.submit(peer, request, CONTROLLER_WAIT_MS));
   // Ignore errors, which are expected from every peer that is not the controller.
-  const answer = await Promise.any(asked).catch(() => undefined);
-  if (answer !== undefined) checkResult(answer.result);
+  const response = await Promise.any(asked).catch(() => undefined);
+  if (response !== undefined) checkResult(response.result);
 }

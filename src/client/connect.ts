@@ -2,7 +2,7 @@
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { createAdmin } from './admin/admin.js';
 import { checkList, checkObject } from './base/checked-argument.js';
-import { checkNames, shown } from './base/checked-option.js';
+import { checkNames, formatValue } from './base/checked-option.js';
 import { createConsumer } from './consumer/consumer.js';
 import { createGroupConsumer } from './consumer/group-consumer.js';
 import { fetch } from './calls/fetch.js';
@@ -82,7 +82,7 @@ function openTls(files: TlsOptions): Promise<Tls> {
 
 function checkListener(onRetry: unknown): void {
   if (onRetry === undefined || typeof onRetry === 'function') return;
-  const message = `onRetry must be a function, got ${shown(onRetry)}`;
+  const message = `onRetry must be a function, got ${formatValue(onRetry)}`;
   throw new BellwetherError('INVALID_REQUEST', message, { metadata: { field: 'onRetry' } });
 }
 

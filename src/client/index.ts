@@ -16,7 +16,7 @@ export type {
   ReplicaStanding,
   TransferResult,
   WatchLeadershipOptions,
-} from './types/leadership-types.js';
+} from './types/leadership.js';
 export type {
   Acks,
   Admin,
@@ -48,14 +48,14 @@ export type {
   TopicSummary,
   TransferOptions,
 } from './types/types.js';
-export { TOPIC_CONFIG_NAMES } from './types/types-topic-config.js';
+export { TOPIC_CONFIG_NAMES } from './types/topic-config.js';
 export type {
   TopicConfig,
   TopicConfigChange,
   TopicConfigEntry,
   TopicConfigName,
   TopicDescription,
-} from './types/types-topic-config.js';
+} from './types/topic-config.js';
 export type {
   CommitOptions,
   DeleteGroupOptions,
@@ -64,7 +64,7 @@ export type {
   GroupState,
   GroupSummary,
   StoredOffset,
-} from './types/types-offsets.js';
+} from './types/offsets.js';
 export type {
   BatchHandler,
   ConsumedBatch,
@@ -76,7 +76,7 @@ export type {
   MessageHandler,
   PartitionRecord,
   StartPosition,
-} from './types/types-consumer.js';
+} from './types/consumer.js';
 export type {
   AppendedRange,
   Compression,
@@ -86,8 +86,8 @@ export type {
   ProducerOptions,
   RecordPlace,
   SettledRange,
-} from './types/types-producer.js';
-export type { Grant, NewToken, Right, UserAdmin, UserDescription, UserList } from './types/types-users.js';
+} from './types/producer.js';
+export type { Grant, NewToken, Right, UserAdmin, UserDescription, UserList } from './types/users.js';
 export type {
   BrokerDescription,
   BrokerStopCheck,
@@ -101,4 +101,4 @@ export type {
   Replication,
   ReplicationMember,
   UnreadyReason,
-} from './types/types-cluster.js';
+} from './types/cluster.js';

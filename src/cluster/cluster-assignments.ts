@@ -6,26 +6,26 @@
 import { invariant } from '../base/invariant.js';
 import type { Membership } from '../raft/membership.js';
 import { asLogIndex, type BrokerId, type LogIndex } from '../raft/types.js';
-import { accepted, type ClusterTables, refused, type Verdict } from './cluster-tables.js';
+import { accepted, type ClusterTables, rejected, type CommandOutcome } from './cluster-tables.js';
 import type { PartitionAssignment } from './cluster-types.js';
 import type { AddPartitions, CreateTopic, MembershipChanged, ReassignPartition } from './commands.js';
-import { isInPlace, placeOf } from './desired.js';
-import { altered } from './topic-config.js';
+import { isInPlace, desiredReplicas } from './desired.js';
+import { alterOverrides } from './topic-config.js';
 
-export function createTopic(tables: ClusterTables, command: CreateTopic): Verdict {
+export function createTopic(tables: ClusterTables, command: CreateTopic): CommandOutcome {
   const { topic, replicationFactor, assignments, config = {} } = command;
   if (tables.topics.has(topic)) {
-    return refused('TOPIC_ALREADY_EXISTS', `topic ${topic} already exists`, { topic });
+    return rejected('TOPIC_ALREADY_EXISTS', `topic ${topic} already exists`, { topic });
   }
-  const refusal = refuseInactive(tables, topic, assignments);
-  if (refusal !== undefined) return refusal;
+  const rejection = rejectInactiveBrokers(tables, topic, assignments);
+  if (rejection !== undefined) return rejection;
   const partitions = assignments.map((replicas, partition) => {
     invariant(replicas.length === replicationFactor, 'every partition must have replicationFactor replicas', {
       partition,
     });
     return newPartition(tables, topic, partition, replicas);
   });
-  const created = { topic, replicationFactor, config: altered({}, config, []), partitions };
+  const created = { topic, replicationFactor, config: alterOverrides({}, config, []), partitions };
   tables.addTopic(created);
   return accepted({ kind: 'topicCreated', topic: created });
 }
@@ -34,30 +34,30 @@ export function createTopic(tables: ClusterTables, command: CreateTopic): Verdic
  * Adds partitions to a topic. Rejects the command if the partition count changed after the new replicas were
  * placed.
  */
-export function addPartitions(tables: ClusterTables, command: AddPartitions): Verdict {
+export function addPartitions(tables: ClusterTables, command: AddPartitions): CommandOutcome {
   const { topic: name, before, assignments } = command;
   const topic = tables.topics.get(name);
   if (topic === undefined) return unknownPartition(name, before);
   if (topic.partitions.length !== before) {
     const message = `topic ${name} now has ${topic.partitions.length} partitions instead of ${before}; retry the request`;
-    return refused('REASSIGNMENT_REFUSED', message, { topic: name });
+    return rejected('REASSIGNMENT_REFUSED', message, { topic: name });
   }
-  const refusal = refuseInactive(tables, name, assignments);
-  if (refusal !== undefined) return refusal;
+  const rejection = rejectInactiveBrokers(tables, name, assignments);
+  if (rejection !== undefined) return rejection;
   const partitions = assignments.map((replicas, i) => newPartition(tables, name, before + i, replicas));
   tables.addTopic({ ...topic, partitions }, topic.partitions);
   return accepted({ kind: 'topicCreated', topic: { ...topic, partitions } });
 }
 
-function refuseInactive(
+function rejectInactiveBrokers(
   tables: ClusterTables,
   topic: string,
   assignments: readonly (readonly BrokerId[])[],
-): Verdict | undefined {
+): CommandOutcome | undefined {
   const isInactive = (id: BrokerId): boolean => tables.brokers.get(id)?.status !== 'ACTIVE';
   const wrong = assignments.find((replicas) => replicas.some(isInactive))?.find(isInactive);
   if (wrong === undefined) return undefined;
-  return refused(
+  return rejected(
     'REASSIGNMENT_REFUSED',
     `broker ${wrong} became inactive after the replicas of ${topic} were assigned; retry the request`,
     { topic, broker: wrong },
@@ -71,30 +71,30 @@ function newPartition(
   replicas: readonly BrokerId[],
 ): PartitionAssignment {
   const membership = { index: asLogIndex(0), voters: replicas, learners: [] };
-  const group = tables.takeGroup();
+  const group = tables.allocateGroupId();
   return { topic, partition, group, initial: replicas, replicas, target: undefined, membership };
 }
 
-export function deleteTopic(tables: ClusterTables, name: string): Verdict {
+export function deleteTopic(tables: ClusterTables, name: string): CommandOutcome {
   const topic = tables.topics.get(name);
   if (topic === undefined) {
-    return refused('UNKNOWN_TOPIC_OR_PARTITION', `topic ${name} does not exist`, { topic: name });
+    return rejected('UNKNOWN_TOPIC_OR_PARTITION', `topic ${name} does not exist`, { topic: name });
   }
   tables.deleteTopic(topic);
-  return accepted({ kind: 'topicDeleted', topic }, ...tables.settleBrokers());
+  return accepted({ kind: 'topicDeleted', topic }, ...tables.advanceBrokerStatuses());
 }
 
 /** Sets the target replicas of a partition, replacing any reassignment in progress. */
-export function reassignPartition(tables: ClusterTables, command: ReassignPartition): Verdict {
+export function reassignPartition(tables: ClusterTables, command: ReassignPartition): CommandOutcome {
   const { topic, partition, replicas } = command;
   const known = tables.topics.get(topic)?.partitions[partition];
   if (known === undefined) return unknownPartition(topic, partition);
-  const wrong = replicas.find((id) => !mayHold(tables, known, id));
+  const wrong = replicas.find((id) => !canHostReplica(tables, known, id));
   if (wrong !== undefined) {
     const status = tables.brokers.get(wrong)?.status;
     const why =
       status === undefined ? `broker ${wrong} is not in the cluster` : `broker ${wrong} is ${status}`;
-    return refused('REASSIGNMENT_REFUSED', `cannot assign a replica of ${nameOf(known)}: ${why}`, {
+    return rejected('REASSIGNMENT_REFUSED', `cannot assign a replica of ${nameOf(known)}: ${why}`, {
       topic,
       partition: String(partition),
       broker: wrong,
@@ -102,7 +102,7 @@ export function reassignPartition(tables: ClusterTables, command: ReassignPartit
     });
   }
   if (replicas.length === 0 || new Set(replicas).size < replicas.length) {
-    return refused(
+    return rejected(
       'REASSIGNMENT_REFUSED',
       'the replica list must contain at least one broker and no duplicates',
       {
@@ -112,32 +112,32 @@ export function reassignPartition(tables: ClusterTables, command: ReassignPartit
       },
     );
   }
-  if (sameOrder(placeOf(known), replicas)) return accepted();
-  return moved(tables, { ...known, target: replicas });
+  if (sameOrder(desiredReplicas(known), replicas)) return accepted();
+  return updateAssignment(tables, { ...known, target: replicas });
 }
 
 /** Cancels a reassignment by making the original replicas the target. */
-export function cancelReassignment(tables: ClusterTables, topic: string, partition: number): Verdict {
+export function cancelReassignment(tables: ClusterTables, topic: string, partition: number): CommandOutcome {
   const known = tables.topics.get(topic)?.partitions[partition];
   if (known === undefined) return unknownPartition(topic, partition);
   if (known.target === undefined) {
-    return refused('NO_REASSIGNMENT', `${nameOf(known)} is not being reassigned`, {
+    return rejected('NO_REASSIGNMENT', `${nameOf(known)} is not being reassigned`, {
       topic,
       partition: String(partition),
     });
   }
-  return moved(tables, { ...known, target: known.replicas });
+  return updateAssignment(tables, { ...known, target: known.replicas });
 }
 
 /**
  * Records a membership that a partition's Raft group has committed. Ignores stale reports and reports for deleted
  * groups.
  */
-export function membershipChanged(tables: ClusterTables, command: MembershipChanged): Verdict {
+export function membershipChanged(tables: ClusterTables, command: MembershipChanged): CommandOutcome {
   const { group, index, voters, learners } = command;
   const known = tables.assignment(group);
   if (known === undefined || index <= known.membership.index) return accepted();
-  return moved(tables, { ...known, membership: { index, voters, learners } });
+  return updateAssignment(tables, { ...known, membership: { index, voters, learners } });
 }
 
 /** Records a membership that the metadata group has committed. */
@@ -145,30 +145,30 @@ export function clusterMembershipCommitted(
   tables: ClusterTables,
   index: LogIndex,
   { voters, learners }: Membership,
-): Verdict {
+): CommandOutcome {
   if (index <= tables.clusterMembership.index) return accepted();
   const membership = { index, voters, learners };
   tables.clusterMembership = membership;
-  return accepted({ kind: 'clusterMembershipChanged', membership }, ...tables.settleBrokers());
+  return accepted({ kind: 'clusterMembershipChanged', membership }, ...tables.advanceBrokerStatuses());
 }
 
 /**
  * Stores an assignment whose target or membership changed. Completes the reassignment if the membership matches the
  * target.
  */
-function moved(tables: ClusterTables, assignment: PartitionAssignment): Verdict {
+function updateAssignment(tables: ClusterTables, assignment: PartitionAssignment): CommandOutcome {
   const { target } = assignment;
   const reached = target !== undefined && isInPlace(assignment);
   const after = reached ? { ...assignment, replicas: target, target: undefined } : assignment;
   const change = tables.putAssignment(after);
-  return accepted(change, ...tables.settleBrokers());
+  return accepted(change, ...tables.advanceBrokerStatuses());
 }
 
 /**
  * Returns whether a broker can be a reassignment target. A joining or replacing broker qualifies only if it is
  * already a replica.
  */
-function mayHold(tables: ClusterTables, { replicas }: PartitionAssignment, id: BrokerId): boolean {
+function canHostReplica(tables: ClusterTables, { replicas }: PartitionAssignment, id: BrokerId): boolean {
   const status = tables.brokers.get(id)?.status;
   if (status === 'REPLACING' || status === 'JOINING') return replicas.includes(id);
   return status === 'ACTIVE';
@@ -178,8 +178,8 @@ function sameOrder(a: readonly BrokerId[], b: readonly BrokerId[]): boolean {
   return a.length === b.length && a.every((id, i) => id === b[i]);
 }
 
-function unknownPartition(topic: string, partition: number): Verdict {
-  return refused('UNKNOWN_TOPIC_OR_PARTITION', `partition ${topic}/${String(partition)} does not exist`, {
+function unknownPartition(topic: string, partition: number): CommandOutcome {
+  return rejected('UNKNOWN_TOPIC_OR_PARTITION', `partition ${topic}/${String(partition)} does not exist`, {
     topic,
     partition: String(partition),
   });

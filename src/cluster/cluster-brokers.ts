@@ -8,21 +8,21 @@
 
 import { quorumSize } from '../raft/quorum.js';
 import type { BrokerId } from '../raft/types.js';
-import { accepted, type ClusterTables, refused, type Verdict } from './cluster-tables.js';
+import { accepted, type ClusterTables, rejected, type CommandOutcome } from './cluster-tables.js';
 import type { BrokerRegistration, ClusterChange, ReportedMembership } from './cluster-types.js';
 import type { AddBroker, RegisterBroker } from './commands.js';
 import { BROKERS_MAX } from '../base/limits.js';
 
-export function registerBroker(tables: ClusterTables, command: RegisterBroker): Verdict {
+export function registerBroker(tables: ClusterTables, command: RegisterBroker): CommandOutcome {
   const { id, incarnation, address, peerAddress, rack } = command;
   const known = tables.brokers.get(id);
   const entry = { id, incarnation, address, peerAddress, rack };
   if (known === undefined) {
-    if (isStranger(tables, id)) {
+    if (isNonMember(tables, id)) {
       const text = `broker ${id} is not in the cluster; run "bellwether broker add ${id}=HOST:PORT" first`;
-      return refused('CLUSTER_MISMATCH', text, { broker: id, presented: incarnation });
+      return rejected('CLUSTER_MISMATCH', text, { broker: id, presented: incarnation });
     }
-    const voters = enterInFirstMembership(tables, id);
+    const voters = addInitialVoter(tables, id);
     return accepted(tables.putBroker({ ...entry, status: 'ACTIVE' }), ...voters);
   }
   if (known.incarnation === incarnation) {
@@ -33,7 +33,7 @@ export function registerBroker(tables: ClusterTables, command: RegisterBroker): 
   if (known.status === 'JOINING' && known.incarnation === '') {
     return accepted(tables.putBroker({ ...entry, status: 'ACTIVE' }));
   }
-  return refused('CLUSTER_MISMATCH', mismatchText(known), {
+  return rejected('CLUSTER_MISMATCH', mismatchText(known), {
     broker: id,
     registered: known.incarnation,
     presented: incarnation,
@@ -45,7 +45,7 @@ export function registerBroker(tables: ClusterTables, command: RegisterBroker): 
  * Returns whether the metadata group has a committed membership that excludes the broker. Such a broker was never
  * added or has been removed.
  */
-function isStranger(
+function isNonMember(
   { clusterMembership: { index, voters, learners } }: ClusterTables,
   id: BrokerId,
 ): boolean {
@@ -53,7 +53,7 @@ function isStranger(
 }
 
 /** Records an initial broker, which registers without being added, as a voter of the metadata group. */
-function enterInFirstMembership(tables: ClusterTables, id: BrokerId): ClusterChange[] {
+function addInitialVoter(tables: ClusterTables, id: BrokerId): ClusterChange[] {
   const { clusterMembership } = tables;
   if (clusterMembership.index > 0) return [];
   const membership = { ...clusterMembership, voters: [...clusterMembership.voters, id] };
@@ -69,11 +69,11 @@ function mismatchText({ id, status }: BrokerRegistration): string {
   return `${text}; start it with the original directory or, if that disk is lost, run "bellwether broker replace ${id}" and start it with an empty directory`;
 }
 
-export function addBroker(tables: ClusterTables, { id, peerAddress }: AddBroker): Verdict {
+export function addBroker(tables: ClusterTables, { id, peerAddress }: AddBroker): CommandOutcome {
   const known = tables.brokers.get(id);
   if (known !== undefined) {
     if (known.status === 'JOINING' && known.peerAddress === peerAddress) return accepted();
-    return refused(
+    return rejected(
       'BROKER_ALREADY_EXISTS',
       `broker ${id} is already in the cluster, with status ${known.status}`,
       {
@@ -88,14 +88,14 @@ export function addBroker(tables: ClusterTables, { id, peerAddress }: AddBroker)
   );
   if (holder !== undefined) {
     const text = `address ${peerAddress} is already used by broker ${holder.id}; specify the --peer-listen address of ${id}`;
-    return refused('BROKER_CHANGE_REFUSED', text, {
+    return rejected('BROKER_CHANGE_REFUSED', text, {
       broker: id,
       peer_address: peerAddress,
       holder: holder.id,
     });
   }
   if (tables.brokers.size >= BROKERS_MAX) {
-    return refused(
+    return rejected(
       'BROKER_CHANGE_REFUSED',
       `a cluster can have at most ${String(BROKERS_MAX)} brokers; remove a broker first`,
       {
@@ -107,17 +107,17 @@ export function addBroker(tables: ClusterTables, { id, peerAddress }: AddBroker)
   }
   const broker = { id, incarnation: '', address: '', peerAddress, rack: '', status: 'JOINING' } as const;
   const entered = tables.putBroker(broker);
-  return accepted(entered, ...tables.settleBrokers());
+  return accepted(entered, ...tables.advanceBrokerStatuses());
 }
 
 /** Marks a broker as `REMOVING`. The caller must reassign the broker's partitions first. */
-export function removeBroker(tables: ClusterTables, id: BrokerId): Verdict {
+export function removeBroker(tables: ClusterTables, id: BrokerId): CommandOutcome {
   const known = tables.brokers.get(id);
   if (known === undefined) return unknownBroker(id);
   if (known.status === 'REMOVING') return accepted();
   const others = [...tables.brokers.values()].filter((each) => each.status === 'ACTIVE' && each.id !== id);
   if (known.status === 'ACTIVE' && others.length === 0) {
-    return refused(
+    return rejected(
       'BROKER_CHANGE_REFUSED',
       `broker ${id} is the last active broker; add another broker first`,
       {
@@ -126,16 +126,16 @@ export function removeBroker(tables: ClusterTables, id: BrokerId): Verdict {
     );
   }
   const marked = tables.putBroker({ ...known, status: 'REMOVING' });
-  return accepted(marked, ...tables.settleBrokers());
+  return accepted(marked, ...tables.advanceBrokerStatuses());
 }
 
 /** Marks a broker as `REPLACING` because its disk was lost. */
-export function replaceBroker(tables: ClusterTables, id: BrokerId): Verdict {
+export function replaceBroker(tables: ClusterTables, id: BrokerId): CommandOutcome {
   const known = tables.brokers.get(id);
   if (known === undefined) return unknownBroker(id);
   if (known.status === 'REPLACING' || known.status === 'JOINING') return accepted();
   if (known.status === 'REMOVING') {
-    return refused(
+    return rejected(
       'BROKER_CHANGE_REFUSED',
       `broker ${id} is being removed and does not need to be replaced`,
       {
@@ -146,14 +146,14 @@ export function replaceBroker(tables: ClusterTables, id: BrokerId): Verdict {
   }
   const blocked = groupWithoutQuorum(tables, id);
   if (blocked !== undefined) {
-    return refused(
+    return rejected(
       'BROKER_CHANGE_REFUSED',
       `cannot replace broker ${id}: without it, ${blocked} has no quorum to commit the membership change; restore the data directory of ${id}`,
       { broker: id, group: blocked },
     );
   }
   const marked = tables.putBroker({ ...known, status: 'REPLACING' });
-  return accepted(marked, ...tables.settleBrokers());
+  return accepted(marked, ...tables.advanceBrokerStatuses());
 }
 
 /**
@@ -172,6 +172,6 @@ function groupWithoutQuorum(tables: ClusterTables, lost: BrokerId): string | und
   return partition === undefined ? undefined : `${partition.topic}/${String(partition.partition)}`;
 }
 
-function unknownBroker(id: BrokerId): Verdict {
-  return refused('BROKER_NOT_FOUND', `broker ${id} is not in the cluster`, { broker: id });
+function unknownBroker(id: BrokerId): CommandOutcome {
+  return rejected('BROKER_NOT_FOUND', `broker ${id} is not in the cluster`, { broker: id });
 }

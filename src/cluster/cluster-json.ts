@@ -3,7 +3,7 @@
 import { BrokerNumbers, type BrokerNumbersJson } from './broker-numbers.js';
 import { FEATURE_LEVEL_FIRST } from '../base/feature-level.js';
 import { invariant } from '../base/invariant.js';
-import { asGroupId, asLogIndex, type BrokerId } from '../raft/types.js';
+import { asRaftGroupId, asLogIndex, type BrokerId } from '../raft/types.js';
 import { ClusterTables } from './cluster-tables.js';
 import {
   BROKER_STATUSES,
@@ -97,7 +97,7 @@ export function tablesFromJson(json: unknown): ClusterTables {
   const tables = new ClusterTables();
   tables.clusterId = text(rest['clusterId']);
   tables.featureLevel = number(rest['featureLevel'] ?? FEATURE_LEVEL_FIRST);
-  tables.nextGroup = asGroupId(number(rest['nextGroup']));
+  tables.nextGroup = asRaftGroupId(number(rest['nextGroup']));
   tables.firstFoundedGroup = number(rest['firstFoundedGroup'] ?? Infinity);
   tables.nextProducerId = number(rest['nextProducerId']);
   tables.clusterMembership = membership(rest['clusterMembership']);
@@ -164,7 +164,7 @@ function partition(topic: string, position: number, json: unknown): PartitionAss
   return {
     topic,
     partition: position,
-    group: asGroupId(number(group)),
+    group: asRaftGroupId(number(group)),
     initial: list(initial).map(text),
     replicas: list(replicas).map(text),
     target: target === null ? undefined : list(target).map(text),

@@ -13,12 +13,12 @@ import type { ClusterChange } from './cluster-types.js';
 import { type ClusterCommand, type CommandResult, decodeCommand } from './commands.js';
 
 /** Thresholds that control how often the metadata group takes a snapshot. */
-export interface SnapshotSpacing {
+export interface SnapshotPolicy {
   /**
    * Number of entries to retain after the snapshot index, so that a slightly lagging broker can catch up without a
    * snapshot.
    */
-  readonly keptEntries: number;
+  readonly retainedEntries: number;
   /** Number of entries applied since the last snapshot that triggers a new snapshot. */
   readonly intervalEntries: number;
   /**
@@ -32,8 +32,8 @@ export interface SnapshotSpacing {
  * Default snapshot thresholds. Each snapshot contains the full state. One interval of entries is about the size of
  * the state for 1,000 partitions, and replays in milliseconds on restart.
  */
-const SNAPSHOT_SPACING: SnapshotSpacing = {
-  keptEntries: 256,
+const DEFAULT_SNAPSHOT_POLICY: SnapshotPolicy = {
+  retainedEntries: 256,
   intervalEntries: 1_024,
   intervalBytes: 8_388_608,
 };
@@ -52,21 +52,21 @@ export interface Applied {
 }
 
 export class ClusterLog {
-  readonly #spacing: SnapshotSpacing;
+  readonly #policy: SnapshotPolicy;
   #state = new ClusterState();
   #pending: Pending[] = [];
   #committedIndex = asLogIndex(0);
   /**
    * Index of the last entry reflected in the state. It can exceed the commit index after a snapshot is restored.
    */
-  #effectIndex = asLogIndex(0);
+  #stateIndex = asLogIndex(0);
   /** Index of the last entry discarded by Raft log compaction. */
   #compactedIndex = asLogIndex(0);
   /** Total size of the entries applied since the last snapshot. */
   #bytesApplied = 0;
 
-  constructor(spacing: SnapshotSpacing = SNAPSHOT_SPACING) {
-    this.#spacing = spacing;
+  constructor(policy: SnapshotPolicy = DEFAULT_SNAPSHOT_POLICY) {
+    this.#policy = policy;
   }
 
   /**
@@ -79,7 +79,7 @@ export class ClusterLog {
 
   appended({ index, kind, payload }: Entry): void {
     invariant(index > this.#compactedIndex, 'an appended entry must follow the snapshot index', { index });
-    if (index <= this.#effectIndex) return;
+    if (index <= this.#stateIndex) return;
     const bytes = payload.length;
     if (kind === ENTRY_KIND.CLUSTER_COMMAND) {
       this.#pending.push({ index, bytes, command: decodeCommand(payload) });
@@ -99,16 +99,16 @@ export class ClusterLog {
     this.#pending = this.#pending.slice(due.length);
     const applied = due.map((pending) => this.#apply(pending));
     if (index > this.#committedIndex) this.#committedIndex = index;
-    if (index > this.#effectIndex) this.#effectIndex = index;
+    if (index > this.#stateIndex) this.#stateIndex = index;
     return applied;
   }
 
   /** Returns the index at which to take the next snapshot, or 0 if no snapshot is due. */
   compactable(): LogIndex {
-    const { keptEntries, intervalEntries, intervalBytes } = this.#spacing;
-    const behind = this.#committedIndex - this.#compactedIndex - keptEntries;
+    const { retainedEntries, intervalEntries, intervalBytes } = this.#policy;
+    const behind = this.#committedIndex - this.#compactedIndex - retainedEntries;
     const due = behind > intervalEntries || (behind > 0 && this.#bytesApplied > intervalBytes);
-    return asLogIndex(due ? this.#committedIndex - keptEntries : 0);
+    return asLogIndex(due ? this.#committedIndex - retainedEntries : 0);
   }
 
   /**
@@ -121,7 +121,7 @@ export class ClusterLog {
       appliedIndex,
       committedIndex: this.#committedIndex,
     });
-    return encodeClusterSnapshot({ appliedIndex: this.#effectIndex, state: this.#state });
+    return encodeClusterSnapshot({ appliedIndex: this.#stateIndex, state: this.#state });
   }
 
   /**
@@ -138,9 +138,9 @@ export class ClusterLog {
       index,
     });
     invariant(index >= this.#committedIndex, 'the applied index must not decrease (I13)', { index });
-    if (appliedIndex > this.#effectIndex) {
+    if (appliedIndex > this.#stateIndex) {
       this.#state = state;
-      this.#effectIndex = appliedIndex;
+      this.#stateIndex = appliedIndex;
     }
     this.#pending = [];
     this.#committedIndex = index;

@@ -7,7 +7,7 @@
 
 import { invariant } from '../base/invariant.js';
 import { asLogIndex, type LogIndex } from '../raft/types.js';
-import { type UnknownForm, unknownVersion } from '../raft/unknown-form.js';
+import { type UnsupportedFormat, checkFormatVersion } from '../raft/unsupported-format.js';
 import { decodeUtf8, encodeUtf8 } from '../records/utf8.js';
 import { CLUSTER_JSON_VERSION } from './cluster-json.js';
 import { ClusterState } from './cluster-state.js';
@@ -36,15 +36,15 @@ export function encodeClusterSnapshot({ appliedIndex, state }: ClusterSnapshot):
  * Checks the versions in a metadata snapshot. Returns the unsupported format, or undefined if this release can read
  * it.
  */
-export function unknownClusterSnapshot(data: Uint8Array): UnknownForm | undefined {
+export function checkClusterSnapshotFormat(data: Uint8Array): UnsupportedFormat | undefined {
   const head = decodeUtf8(data.subarray(0, HEAD_BYTES));
   const [version, ofState] = [/^\{"version":(\d+)/, /"state":\{"version":(\d+)/].map((pattern) => {
     const digits = pattern.exec(head)?.[1];
     return digits === undefined ? undefined : Number(digits);
   });
   return (
-    unknownVersion('a cluster snapshot', version, FORMAT_VERSION) ??
-    unknownVersion('the metadata in a cluster snapshot', ofState, CLUSTER_JSON_VERSION)
+    checkFormatVersion('a cluster snapshot', version, FORMAT_VERSION) ??
+    checkFormatVersion('the metadata in a cluster snapshot', ofState, CLUSTER_JSON_VERSION)
   );
 }
 

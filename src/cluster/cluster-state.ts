@@ -5,7 +5,7 @@
 import { BrokerNumbers } from './broker-numbers.js';
 import { unreachable } from '../base/invariant.js';
 import type { Membership } from '../raft/membership.js';
-import type { BrokerId, GroupId, LogIndex } from '../raft/types.js';
+import type { BrokerId, RaftGroupId, LogIndex } from '../raft/types.js';
 import {
   addPartitions,
   cancelReassignment,
@@ -17,7 +17,7 @@ import {
 } from './cluster-assignments.js';
 import { addBroker, registerBroker, removeBroker, replaceBroker } from './cluster-brokers.js';
 import { type ClusterStateJson, tablesFromJson, tablesToJson } from './cluster-json.js';
-import { accepted, ClusterTables, refused, type Verdict } from './cluster-tables.js';
+import { accepted, ClusterTables, rejected, type CommandOutcome } from './cluster-tables.js';
 import { addToken, changeGrants, putUser, removeUser, revokeToken } from './cluster-users.js';
 import type {
   BrokerRegistration,
@@ -30,7 +30,7 @@ import type { AlterTopicConfig, ClusterCommand, RecordLeadership } from './comma
 import type { LeadershipChange } from './leadership-change.js';
 import type { LeadershipHistoryView } from './leadership-history.js';
 import type { ReplicaCounts } from './replica-counts.js';
-import { altered, TOPIC_CONFIG_NAMES } from './topic-config.js';
+import { alterOverrides, TOPIC_CONFIG_NAMES } from './topic-config.js';
 import { firstGroupOf, topicIdOf } from './topic-id.js';
 import type { Users } from './users.js';
 
@@ -74,7 +74,7 @@ export class ClusterState {
    * Returns whether the Raft group has an initial leader, meaning that its first replica leads term 1 without an
    * election.
    */
-  isFounded(group: GroupId): boolean {
+  hasInitialLeader(group: RaftGroupId): boolean {
     return group >= this.#tables.firstFoundedGroup;
   }
 
@@ -100,11 +100,11 @@ export class ClusterState {
   }
 
   /** All partition assignments, keyed by Raft group ID. */
-  get byGroup(): ReadonlyMap<GroupId, PartitionAssignment> {
+  get byGroup(): ReadonlyMap<RaftGroupId, PartitionAssignment> {
     return this.#tables.byGroup;
   }
 
-  get replicaCounts(): Pick<ReplicaCounts, 'replicasOf' | 'leadersOf' | 'heirsOf'> {
+  get replicaCounts(): Pick<ReplicaCounts, 'replicasOf' | 'leadersOf' | 'successorsOf'> {
     return this.#tables.replicaCounts;
   }
 
@@ -138,17 +138,17 @@ export class ClusterState {
     return name !== undefined && this.topicId(name) === id ? name : undefined;
   }
 
-  assignment(group: GroupId): PartitionAssignment | undefined {
+  assignment(group: RaftGroupId): PartitionAssignment | undefined {
     return this.#tables.assignment(group);
   }
 
   /** Returns whether the Raft group belonged to a deleted topic. Messages about such a group are ignored. */
-  isDeleted(group: GroupId): boolean {
+  isDeleted(group: RaftGroupId): boolean {
     return group >= 1 && group < this.nextGroup && !this.byGroup.has(group);
   }
 
   /** Applies one committed command. This is deterministic, so every broker computes the same state and result. */
-  apply(command: ClusterCommand): Verdict {
+  apply(command: ClusterCommand): CommandOutcome {
     const tables = this.#tables;
     switch (command.kind) {
       case 'initCluster':
@@ -179,7 +179,10 @@ export class ClusterState {
       case 'recordLeadership':
         return recordLeadership(tables, command);
       case 'takeProducerIds':
-        return { result: { ok: true, firstProducerId: tables.takeProducerIds(command.count) }, changes: [] };
+        return {
+          result: { ok: true, firstProducerId: tables.allocateProducerIds(command.count) },
+          changes: [],
+        };
       case 'raiseFeatureLevel':
         tables.raiseFeatureLevel(command.level);
         return accepted();
@@ -205,12 +208,12 @@ export class ClusterState {
 }
 
 /** Sets and resets topic config overrides. A command that changes nothing succeeds. */
-function alterTopicConfig(tables: ClusterTables, { topic, set, reset }: AlterTopicConfig): Verdict {
+function alterTopicConfig(tables: ClusterTables, { topic, set, reset }: AlterTopicConfig): CommandOutcome {
   const known = tables.topics.get(topic);
   if (known === undefined) {
-    return refused('UNKNOWN_TOPIC_OR_PARTITION', `topic ${topic} does not exist`, { topic });
+    return rejected('UNKNOWN_TOPIC_OR_PARTITION', `topic ${topic} does not exist`, { topic });
   }
-  const config = altered(known.config, set, reset);
+  const config = alterOverrides(known.config, set, reset);
   if (TOPIC_CONFIG_NAMES.every((name) => config[name] === known.config[name])) return accepted();
   return accepted(tables.putConfig(known, config));
 }
@@ -219,9 +222,9 @@ function alterTopicConfig(tables: ClusterTables, { topic, set, reset }: AlterTop
 const CLUSTER_PARTITION = { topic: '__cluster', partition: 0 } as const;
 
 /** Adds reports to the leadership history in arrival order. Ignores reports for deleted Raft groups. */
-function recordLeadership(tables: ClusterTables, command: RecordLeadership): Verdict {
+function recordLeadership(tables: ClusterTables, command: RecordLeadership): CommandOutcome {
   const { leadership } = tables;
-  const exists = (group: GroupId): boolean => group === 0 || tables.byGroup.has(group);
+  const exists = (group: RaftGroupId): boolean => group === 0 || tables.byGroup.has(group);
   const recorded = new Map<number, LeadershipChange>();
   for (const report of command.changes) {
     const of = report.group === 0 ? CLUSTER_PARTITION : tables.assignment(report.group);

@@ -7,9 +7,9 @@
 import { BrokerNumbers } from './broker-numbers.js';
 import { FEATURE_LEVEL_FIRST } from '../base/feature-level.js';
 import { invariant } from '../base/invariant.js';
-import { asGroupId, asLogIndex, type BrokerId, type GroupId } from '../raft/types.js';
-import type { CommandResult, RefusalReason } from './commands.js';
-import { standsNowhere, standsInNoMembership } from './desired.js';
+import { asRaftGroupId, asLogIndex, type BrokerId, type RaftGroupId } from '../raft/types.js';
+import type { CommandResult, CommandErrorReason } from './commands.js';
+import { isBrokerUnused, hasNoMemberships } from './desired.js';
 import { LeadershipHistory } from './leadership-history.js';
 import { ReplicaCounts } from './replica-counts.js';
 import type { TopicOverrides } from './topic-config.js';
@@ -23,23 +23,23 @@ import type {
 } from './cluster-types.js';
 
 /** The result of applying a metadata command, and the changes that it made. */
-export interface Verdict {
+export interface CommandOutcome {
   readonly result: CommandResult;
   /** The changes in the order they were made. Empty if nothing changed. */
   readonly changes: readonly ClusterChange[];
 }
 
 /** Builds the outcome of a successful command. */
-export function accepted(...changes: readonly ClusterChange[]): Verdict {
+export function accepted(...changes: readonly ClusterChange[]): CommandOutcome {
   return { result: { ok: true }, changes };
 }
 
 /** Builds the outcome of a rejected command, which changes nothing. */
-export function refused(
-  reason: RefusalReason,
+export function rejected(
+  reason: CommandErrorReason,
   message: string,
   metadata: Readonly<Record<string, string>>,
-): Verdict {
+): CommandOutcome {
   return { result: { ok: false, reason, message, metadata }, changes: [] };
 }
 
@@ -69,23 +69,23 @@ export class ClusterTables {
   /** Kafka node IDs. Populated from feature level 2. */
   brokerNumbers = new BrokerNumbers();
   readonly topics = new Map<string, TopicState>();
-  readonly byGroup = new Map<GroupId, PartitionAssignment>();
+  readonly byGroup = new Map<RaftGroupId, PartitionAssignment>();
   readonly replicaCounts = new ReplicaCounts();
   leadership = new LeadershipHistory();
   readonly users = new Users();
 
-  assignment(group: GroupId): PartitionAssignment | undefined {
+  assignment(group: RaftGroupId): PartitionAssignment | undefined {
     return this.byGroup.get(group);
   }
 
-  takeGroup(): GroupId {
-    const group = asGroupId(this.nextGroup);
+  allocateGroupId(): RaftGroupId {
+    const group = asRaftGroupId(this.nextGroup);
     this.nextGroup += 1;
     return group;
   }
 
   /** Allocates `count` producer IDs and returns the first. */
-  takeProducerIds(count: number): number {
+  allocateProducerIds(count: number): number {
     const first = this.nextProducerId;
     this.nextProducerId += count;
     return first;
@@ -153,14 +153,14 @@ export class ClusterTables {
    *   broker must not be a member of any group (B34).
    * - A `REMOVING` broker with no memberships or assignments is deleted.
    */
-  settleBrokers(): ClusterChange[] {
+  advanceBrokerStatuses(): ClusterChange[] {
     const changes: ClusterChange[] = [];
     for (const broker of [...this.brokers.values()]) {
-      if (broker.status === 'REPLACING' && standsInNoMembership(this, broker.id)) {
+      if (broker.status === 'REPLACING' && hasNoMemberships(this, broker.id)) {
         changes.push(this.putBroker({ ...broker, incarnation: '', status: 'JOINING' }));
-      } else if (broker.status === 'JOINING' && !standsInNoMembership(this, broker.id)) {
+      } else if (broker.status === 'JOINING' && !hasNoMemberships(this, broker.id)) {
         changes.push(this.putBroker({ ...broker, status: 'REPLACING' }));
-      } else if (broker.status === 'REMOVING' && standsNowhere(this, broker.id)) {
+      } else if (broker.status === 'REMOVING' && isBrokerUnused(this, broker.id)) {
         this.brokers.delete(broker.id);
         this.brokerNumbers.delete(broker.id);
         changes.push({ kind: 'brokerGone', broker });

@@ -1,7 +1,7 @@
 /** Types for the cluster metadata and for the changes that commands make to it. */
 
 import type { Membership } from '../raft/membership.js';
-import type { BrokerId, GroupId, LogIndex } from '../raft/types.js';
+import type { BrokerId, RaftGroupId, LogIndex } from '../raft/types.js';
 import type { LeadershipChange } from './leadership-change.js';
 import type { TopicOverrides } from './topic-config.js';
 
@@ -38,7 +38,7 @@ export interface PartitionAssignment {
   readonly topic: string;
   /** Partition number, starting at 0. */
   readonly partition: number;
-  readonly group: GroupId;
+  readonly group: RaftGroupId;
   /**
    * The initial voters of the Raft group. Never changes, because every replica's log starts from this membership.
    */

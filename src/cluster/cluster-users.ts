@@ -1,46 +1,46 @@
 /** Applies the metadata commands for users, tokens and grants. Each command is safe to retry. */
 
 import { GRANTS_MAX, TOKENS_MAX, USERS_MAX } from '../base/limits.js';
-import { accepted, type ClusterTables, refused, type Verdict } from './cluster-tables.js';
+import { accepted, type ClusterTables, rejected, type CommandOutcome } from './cluster-tables.js';
 import type { AddToken, ChangeGrants, PutUser, RemoveUser, RevokeToken } from './commands.js';
 import { isSameGrant, newUser, tokenId, type User } from './users.js';
 
-export function putUser(tables: ClusterTables, { user, bytesPerSecond }: PutUser): Verdict {
+export function putUser(tables: ClusterTables, { user, bytesPerSecond }: PutUser): CommandOutcome {
   const known = tables.users.get(user) ?? newUser(user);
-  return changed(tables, { ...known, bytesPerSecond: bytesPerSecond ?? known.bytesPerSecond });
+  return updateUser(tables, { ...known, bytesPerSecond: bytesPerSecond ?? known.bytesPerSecond });
 }
 
-export function removeUser(tables: ClusterTables, { user }: RemoveUser): Verdict {
+export function removeUser(tables: ClusterTables, { user }: RemoveUser): CommandOutcome {
   if (tables.users.get(user) === undefined) return notFound(user);
   tables.users.delete(user);
   return accepted({ kind: 'userChanged', user });
 }
 
-export function addToken(tables: ClusterTables, { user, token }: AddToken): Verdict {
+export function addToken(tables: ClusterTables, { user, token }: AddToken): CommandOutcome {
   const known = tables.users.get(user);
   if (known === undefined) return notFound(user);
   const others = known.tokens.filter(({ sha256 }) => sha256 !== token.sha256);
-  return changed(tables, { ...known, tokens: [...others, token] });
+  return updateUser(tables, { ...known, tokens: [...others, token] });
 }
 
-export function revokeToken(tables: ClusterTables, { user, id }: RevokeToken): Verdict {
+export function revokeToken(tables: ClusterTables, { user, id }: RevokeToken): CommandOutcome {
   const known = tables.users.get(user);
   if (known === undefined) return notFound(user);
   const tokens = known.tokens.filter((token) => tokenId(token) !== id);
-  if (tokens.length < known.tokens.length) return changed(tables, { ...known, tokens });
-  return refused('USER_NOT_FOUND', `user ${user} has no token ${id}`, { user, token: id });
+  if (tokens.length < known.tokens.length) return updateUser(tables, { ...known, tokens });
+  return rejected('USER_NOT_FOUND', `user ${user} has no token ${id}`, { user, token: id });
 }
 
-export function changeGrants(tables: ClusterTables, { user, add, remove }: ChangeGrants): Verdict {
+export function changeGrants(tables: ClusterTables, { user, add, remove }: ChangeGrants): CommandOutcome {
   const known = tables.users.get(user);
   if (known === undefined) return notFound(user);
   const others = known.grants.filter(
     (grant) => ![...add, ...remove].some((each) => isSameGrant(each, grant)),
   );
-  return changed(tables, { ...known, grants: [...others, ...add] });
+  return updateUser(tables, { ...known, grants: [...others, ...add] });
 }
 
-function changed(tables: ClusterTables, user: User): Verdict {
+function updateUser(tables: ClusterTables, user: User): CommandOutcome {
   const { users } = tables;
   const count = users.get(user.user) === undefined ? users.size + 1 : users.size;
   if (count > USERS_MAX) return tooMany(user, 'users', USERS_MAX);
@@ -50,12 +50,12 @@ function changed(tables: ClusterTables, user: User): Verdict {
   return accepted({ kind: 'userChanged', user: user.user });
 }
 
-function notFound(user: string): Verdict {
-  return refused('USER_NOT_FOUND', `user ${user} does not exist`, { user });
+function notFound(user: string): CommandOutcome {
+  return rejected('USER_NOT_FOUND', `user ${user} does not exist`, { user });
 }
 
-function tooMany({ user }: User, what: string, max: number): Verdict {
-  return refused('USER_CHANGE_REFUSED', `the limit of ${String(max)} ${what} has been reached`, {
+function tooMany({ user }: User, what: string, max: number): CommandOutcome {
+  return rejected('USER_CHANGE_REFUSED', `the limit of ${String(max)} ${what} has been reached`, {
     user,
     max: String(max),
   });

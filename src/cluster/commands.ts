@@ -5,8 +5,8 @@
  */
 
 import { invariant } from '../base/invariant.js';
-import type { BrokerId, GroupId, LogIndex } from '../raft/types.js';
-import { type UnknownForm, unknownVersion } from '../raft/unknown-form.js';
+import type { BrokerId, RaftGroupId, LogIndex } from '../raft/types.js';
+import { type UnsupportedFormat, checkFormatVersion } from '../raft/unsupported-format.js';
 import { decodeUtf8, encodeUtf8 } from '../records/utf8.js';
 import { fieldsOf, readJsonFields, versionOf } from './json-fields.js';
 import {
@@ -119,7 +119,7 @@ export interface CancelReassignment {
 /** Reports the membership that a partition's Raft group has committed. */
 export interface MembershipChanged {
   readonly kind: 'membershipChanged';
-  readonly group: GroupId;
+  readonly group: RaftGroupId;
   /** Index of the membership entry in the Raft group's log. */
   readonly index: LogIndex;
   readonly voters: readonly BrokerId[];
@@ -201,7 +201,7 @@ export type ClusterCommand =
   | ChangeGrants;
 
 /** Error reasons with which a metadata command can be rejected. */
-export type RefusalReason =
+export type CommandErrorReason =
   | 'TOPIC_ALREADY_EXISTS'
   | 'UNKNOWN_TOPIC_OR_PARTITION'
   | 'CLUSTER_MISMATCH'
@@ -219,7 +219,7 @@ export type CommandResult =
   | { readonly ok: true; readonly firstProducerId?: number }
   | {
       readonly ok: false;
-      readonly reason: RefusalReason;
+      readonly reason: CommandErrorReason;
       readonly message: string;
       readonly metadata: Readonly<Record<string, string>>;
     };
@@ -240,7 +240,7 @@ export function encodeCommand(command: ClusterCommand): Uint8Array {
 export function decodeCommand(payload: Uint8Array): ClusterCommand {
   const { version, command } = JSON.parse(decodeUtf8(payload)) as { version: unknown; command: unknown };
   invariant(version === FORMAT_VERSION, 'a cluster command must have a supported version', { version });
-  const unknown = unknownPart(command);
+  const unknown = checkCommandFields(command);
   invariant(unknown === undefined, 'a cluster command must match its schema', { command, ...unknown });
   return command as ClusterCommand;
 }
@@ -249,55 +249,61 @@ export function decodeCommand(payload: Uint8Array): ClusterCommand {
  * Checks a command's version, kind and fields. Returns the unsupported format, or undefined if this release can
  * apply it.
  */
-export function unknownCommand(payload: Uint8Array): UnknownForm | undefined {
+export function checkCommandFormat(payload: Uint8Array): UnsupportedFormat | undefined {
   const json = readJsonFields(payload);
-  const unknown = unknownVersion('a cluster command', versionOf(json), FORMAT_VERSION);
-  return unknown ?? unknownPart(json['command']);
+  const unknown = checkFormatVersion('a cluster command', versionOf(json), FORMAT_VERSION);
+  return unknown ?? checkCommandFields(json['command']);
 }
 
 /** Field validators for each command kind. */
 const FIELDS: {
   readonly [K in ClusterCommand['kind']]: Readonly<Record<string, (value: unknown) => boolean>>;
 } = {
-  initCluster: { clusterId: isText },
-  registerBroker: { id: isText, incarnation: isText, address: isText, peerAddress: isText, rack: isText },
-  addBroker: { id: isText, peerAddress: isText },
-  removeBroker: { id: isText },
-  replaceBroker: { id: isText },
+  initCluster: { clusterId: isString },
+  registerBroker: {
+    id: isString,
+    incarnation: isString,
+    address: isString,
+    peerAddress: isString,
+    rack: isString,
+  },
+  addBroker: { id: isString, peerAddress: isString },
+  removeBroker: { id: isString },
+  replaceBroker: { id: isString },
   createTopic: {
-    topic: isText,
+    topic: isString,
     replicationFactor: isCount,
-    assignments: isPlaces,
+    assignments: isAssignments,
     config: (value) => value === undefined || isTopicOverrides(value),
   },
   alterTopicConfig: {
-    topic: isText,
+    topic: isString,
     set: isTopicOverrides,
     reset: (value) => Array.isArray(value) && value.every(isTopicConfigName),
   },
-  addPartitions: { topic: isText, before: isCount, assignments: isPlaces },
-  deleteTopic: { topic: isText },
-  reassignPartition: { topic: isText, partition: isCount, replicas: isTexts },
-  cancelReassignment: { topic: isText, partition: isCount },
-  membershipChanged: { group: isCount, index: isCount, voters: isTexts, learners: isTexts },
+  addPartitions: { topic: isString, before: isCount, assignments: isAssignments },
+  deleteTopic: { topic: isString },
+  reassignPartition: { topic: isString, partition: isCount, replicas: isStringArray },
+  cancelReassignment: { topic: isString, partition: isCount },
+  membershipChanged: { group: isCount, index: isCount, voters: isStringArray, learners: isStringArray },
   recordLeadership: {
     changes: (value) => Array.isArray(value) && value.every(isLeadershipReport),
     firstWrites: (value) => Array.isArray(value) && value.every(isFirstWriteReport),
   },
   takeProducerIds: { count: isCount },
   raiseFeatureLevel: { level: isCount },
-  putUser: { user: isText, bytesPerSecond: (value) => value === undefined || isCount(value) },
-  removeUser: { user: isText },
-  addToken: { user: isText, token: isTokenRecord },
-  revokeToken: { user: isText, id: isText },
-  changeGrants: { user: isText, add: isGrants, remove: isGrants },
+  putUser: { user: isString, bytesPerSecond: (value) => value === undefined || isCount(value) },
+  removeUser: { user: isString },
+  addToken: { user: isString, token: isTokenRecord },
+  revokeToken: { user: isString, id: isString },
+  changeGrants: { user: isString, add: isGrants, remove: isGrants },
 };
 
 /**
  * Checks a command against `FIELDS`. Unknown fields are not ignored, because the metadata would then diverge
  * between brokers.
  */
-function unknownPart(command: unknown): UnknownForm | undefined {
+function checkCommandFields(command: unknown): UnsupportedFormat | undefined {
   const { kind, ...fields } = fieldsOf(command);
   const kinds = Object.keys(FIELDS);
   if (typeof kind !== 'string' || !kinds.includes(kind)) {
@@ -319,7 +325,7 @@ function nameOf(value: unknown): string {
   return (JSON.stringify(value) ?? 'none').slice(0, NAME_CHARACTERS_MAX);
 }
 
-function isText(value: unknown): value is string {
+function isString(value: unknown): value is string {
   return typeof value === 'string';
 }
 
@@ -327,16 +333,16 @@ function isCount(value: unknown): boolean {
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 }
 
-function isPlaces(value: unknown): boolean {
-  return Array.isArray(value) && value.every(isTexts);
+function isAssignments(value: unknown): boolean {
+  return Array.isArray(value) && value.every(isStringArray);
 }
 
 function isGrants(value: unknown): boolean {
   return Array.isArray(value) && value.every(isGrant);
 }
 
-function isTexts(value: unknown): value is string[] {
-  return Array.isArray(value) && value.every(isText);
+function isStringArray(value: unknown): value is string[] {
+  return Array.isArray(value) && value.every(isString);
 }
 
 export function encodeResult(result: CommandResult): Uint8Array {

@@ -7,15 +7,15 @@
  * of it.
  */
 
-import type { BrokerId, GroupId } from '../raft/types.js';
+import type { BrokerId, RaftGroupId } from '../raft/types.js';
 import type { BrokerRegistration, PartitionAssignment, ReportedMembership } from './cluster-types.js';
 
 /** The subset of the cluster metadata needed to compute desired memberships. */
 export interface MembershipView {
   readonly brokers: ReadonlyMap<BrokerId, BrokerRegistration>;
-  readonly byGroup: ReadonlyMap<GroupId, PartitionAssignment>;
+  readonly byGroup: ReadonlyMap<RaftGroupId, PartitionAssignment>;
   readonly clusterMembership: ReportedMembership;
-  assignment(group: GroupId): PartitionAssignment | undefined;
+  assignment(group: RaftGroupId): PartitionAssignment | undefined;
 }
 
 /**
@@ -27,13 +27,13 @@ export interface MembershipView {
  */
 export function desiredMembers(
   state: MembershipView,
-  group: GroupId,
+  group: RaftGroupId,
   present: readonly BrokerId[] = state.clusterMembership.voters,
 ): readonly BrokerId[] {
-  if (group === 0) return desiredOfCluster(state, present);
+  if (group === 0) return desiredMetadataVoters(state, present);
   const assignment = state.assignment(group);
   if (assignment === undefined) return [];
-  const inPlace = placeOf(assignment).filter((id) => hasDisk(state, id));
+  const inPlace = desiredReplicas(assignment).filter((id) => hasDisk(state, id));
   // If no target broker has a disk, keep the current replicas. Still drop those with lost disks, so that their
   // replacement can finish.
   return inPlace.length > 0 ? inPlace : assignment.replicas.filter((id) => hasDisk(state, id));
@@ -49,7 +49,7 @@ export function hostsOf({ replicas, target, membership }: PartitionAssignment): 
 }
 
 /** Returns whether the committed membership of a Raft group equals its desired membership. */
-export function isSettled(state: MembershipView, group: GroupId): boolean {
+export function isSettled(state: MembershipView, group: RaftGroupId): boolean {
   const assignment = state.assignment(group);
   if (assignment !== undefined) {
     const { replicas, target } = assignment;
@@ -59,35 +59,35 @@ export function isSettled(state: MembershipView, group: GroupId): boolean {
   return (
     group !== 0 ||
     (clusterMembership.learners.length === 0 &&
-      sameSet(clusterMembership.voters, desiredOfCluster(state, clusterMembership.voters)))
+      sameSet(clusterMembership.voters, desiredMetadataVoters(state, clusterMembership.voters)))
   );
 }
 
 /** Returns the target replicas during a reassignment, and otherwise the assigned replicas. */
-export function placeOf({ replicas, target }: PartitionAssignment): readonly BrokerId[] {
+export function desiredReplicas({ replicas, target }: PartitionAssignment): readonly BrokerId[] {
   return target ?? replicas;
 }
 
 /** Returns whether the committed voters equal the desired replicas and no learners remain. */
 export function isInPlace(assignment: PartitionAssignment): boolean {
   const { voters, learners } = assignment.membership;
-  return learners.length === 0 && sameSet(voters, placeOf(assignment));
+  return learners.length === 0 && sameSet(voters, desiredReplicas(assignment));
 }
 
 /** Returns whether the broker is absent from the reported membership of every Raft group. */
-export function standsInNoMembership(state: MembershipView, id: BrokerId): boolean {
-  if (isNamedIn(state.clusterMembership, id)) return false;
-  for (const { membership } of state.byGroup.values()) if (isNamedIn(membership, id)) return false;
+export function hasNoMemberships(state: MembershipView, id: BrokerId): boolean {
+  if (isMemberOf(state.clusterMembership, id)) return false;
+  for (const { membership } of state.byGroup.values()) if (isMemberOf(membership, id)) return false;
   return true;
 }
 
-function isNamedIn({ voters, learners }: ReportedMembership, id: BrokerId): boolean {
+function isMemberOf({ voters, learners }: ReportedMembership, id: BrokerId): boolean {
   return voters.includes(id) || learners.includes(id);
 }
 
 /** Returns whether the broker has no Raft group memberships and no assigned partitions. */
-export function standsNowhere(state: MembershipView, id: BrokerId): boolean {
-  return standsInNoMembership(state, id) && !holdsPartition(state, id);
+export function isBrokerUnused(state: MembershipView, id: BrokerId): boolean {
+  return hasNoMemberships(state, id) && !holdsPartition(state, id);
 }
 
 function holdsPartition(state: MembershipView, id: BrokerId): boolean {
@@ -95,7 +95,7 @@ function holdsPartition(state: MembershipView, id: BrokerId): boolean {
   return false;
 }
 
-function desiredOfCluster(state: MembershipView, present: readonly BrokerId[]): readonly BrokerId[] {
+function desiredMetadataVoters(state: MembershipView, present: readonly BrokerId[]): readonly BrokerId[] {
   const stays = (id: BrokerId): boolean => {
     const status = state.brokers.get(id)?.status;
     // A broker that is being removed remains a voter while it hosts partitions, because it needs their metadata

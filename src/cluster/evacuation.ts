@@ -9,7 +9,7 @@
 import type { BrokerId } from '../raft/types.js';
 import type { ClusterState } from './cluster-state.js';
 import type { PartitionAssignment } from './cluster-types.js';
-import { placeOf } from './desired.js';
+import { desiredReplicas } from './desired.js';
 
 /** The target replicas for one partition. */
 export interface Move {
@@ -41,33 +41,33 @@ export function planEvacuation(
     if (load !== undefined) loads.set(id, load + 1);
   };
   const assignments = [...state.byGroup.values()];
-  for (const assignment of assignments) placeOf(assignment).forEach(count);
+  for (const assignment of assignments) desiredReplicas(assignment).forEach(count);
   const moves: Move[] = [];
   for (const assignment of assignments) {
-    const place = placeOf(assignment);
-    if (!place.includes(leaving)) continue;
-    const next = substitute(state, place, leaving, loads, isAlive);
+    const currentReplicas = desiredReplicas(assignment);
+    if (!currentReplicas.includes(leaving)) continue;
+    const next = chooseReplacement(state, currentReplicas, leaving, loads, isAlive);
     if (next === undefined) return { stranded: assignment };
     count(next);
     const { topic, partition } = assignment;
-    moves.push({ topic, partition, replicas: place.map((id) => (id === leaving ? next : id)) });
+    moves.push({ topic, partition, replicas: currentReplicas.map((id) => (id === leaving ? next : id)) });
   }
   return moves;
 }
 
 /** Returns the best replacement broker that is not already a replica, or undefined if there is none. */
-function substitute(
+function chooseReplacement(
   { brokers }: ClusterState,
-  place: readonly BrokerId[],
+  currentReplicas: readonly BrokerId[],
   leaving: BrokerId,
   loads: ReadonlyMap<BrokerId, number>,
   isAlive: (id: BrokerId) => boolean,
 ): BrokerId | undefined {
   const rackOf = (id: BrokerId): string => brokers.get(id)?.rack ?? '';
-  const others = place.filter((id) => id !== leaving);
+  const others = currentReplicas.filter((id) => id !== leaving);
   const racks = new Set(others.map(rackOf).filter((rack) => rack !== ''));
   const choices = [...loads]
-    .filter(([id]) => !place.includes(id))
+    .filter(([id]) => !currentReplicas.includes(id))
     .map(([id, load]) => ({ id, load, dead: isAlive(id) ? 0 : 1, crowded: racks.has(rackOf(id)) ? 1 : 0 }))
     .sort((a, b) => a.dead - b.dead || a.crowded - b.crowded || a.load - b.load);
   return choices[0]?.id;

@@ -1,6 +1,6 @@
 /** Types that describe a leader change: the old and new leaders, the cause, and the phase timings. */
 
-import type { BrokerId, GroupId } from '../raft/types.js';
+import type { BrokerId, RaftGroupId } from '../raft/types.js';
 
 /** Causes of a leader change. proto/bellwether/v1/leadership.proto documents each value. */
 export const LEADERSHIP_CAUSES = [
@@ -38,7 +38,7 @@ export interface LeadershipPhases {
 
 /** The report that a new leader submits after it has committed an entry in its term. */
 export interface LeadershipReport extends LeadershipPhases {
-  readonly group: GroupId;
+  readonly group: RaftGroupId;
   readonly term: number;
   readonly leader: BrokerId;
   /** ID of the previous leader. Empty if there was none or it is unknown. */
@@ -52,7 +52,7 @@ export interface LeadershipReport extends LeadershipPhases {
 
 /** A follow-up report of the time from a new leader's first commit to its first acknowledged client write. */
 export interface FirstWriteReport {
-  readonly group: GroupId;
+  readonly group: RaftGroupId;
   readonly term: number;
   readonly firstWriteUs: number;
 }

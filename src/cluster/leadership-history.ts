@@ -6,7 +6,7 @@
  */
 
 import { invariant } from '../base/invariant.js';
-import type { GroupId } from '../raft/types.js';
+import type { RaftGroupId } from '../raft/types.js';
 import type { FirstWriteReport, LeadershipChange, LeadershipReport } from './leadership-change.js';
 
 /** Maximum number of changes to retain per Raft group and in total. The oldest change is evicted first. */
@@ -28,7 +28,7 @@ export interface HistoryParts {
   readonly lastSequence: number;
   readonly trimmedSequence: number;
   /** The highest evicted term of each Raft group. */
-  readonly floors: Iterable<readonly [GroupId, number]>;
+  readonly floors: Iterable<readonly [RaftGroupId, number]>;
   /** The retained changes in ascending sequence order. */
   readonly changes: Iterable<LeadershipChange>;
 }
@@ -45,12 +45,12 @@ export class LeadershipHistory {
    */
   #firstSequence = 0;
   /** Sequence numbers of each Raft group's changes, in ascending order. */
-  readonly #ofGroup = new Map<GroupId, number[]>();
+  readonly #ofGroup = new Map<RaftGroupId, number[]>();
   /**
    * The highest evicted term of each Raft group. Reports at or below it are ignored, so that a retry cannot restore
    * an evicted change.
    */
-  readonly #floors = new Map<GroupId, number>();
+  readonly #floors = new Map<RaftGroupId, number>();
 
   constructor(bounds: HistoryBounds = HISTORY_BOUNDS) {
     this.#bounds = bounds;
@@ -102,7 +102,7 @@ export class LeadershipHistory {
   record(
     report: LeadershipReport,
     { topic, partition }: { readonly topic: string; readonly partition: number },
-    exists: (group: GroupId) => boolean,
+    exists: (group: RaftGroupId) => boolean,
   ): LeadershipChange | undefined {
     const { group, term } = report;
     if (term <= (this.#floors.get(group) ?? 0) || this.find(group, term) !== undefined) return undefined;
@@ -127,8 +127,8 @@ export class LeadershipHistory {
     };
     this.#put(change);
     const ofGroup = this.#ofGroup.get(group) ?? [];
-    if (ofGroup.length > this.#bounds.perGroupMax) this.#drop(ofGroup[0], exists);
-    if (this.#changes.size > this.#bounds.changesMax) this.#drop(this.#oldest(), exists);
+    if (ofGroup.length > this.#bounds.perGroupMax) this.#evict(ofGroup[0], exists);
+    if (this.#changes.size > this.#bounds.changesMax) this.#evict(this.#oldest(), exists);
     return change;
   }
 
@@ -144,7 +144,7 @@ export class LeadershipHistory {
     return change;
   }
 
-  find(group: GroupId, term: number): LeadershipChange | undefined {
+  find(group: RaftGroupId, term: number): LeadershipChange | undefined {
     // Avoid allocating an array, because this runs for each of thousands of reports in a batch.
     for (const sequence of this.#ofGroup.get(group) ?? []) {
       const change = this.#changes.get(sequence);
@@ -154,7 +154,7 @@ export class LeadershipHistory {
   }
 
   /** Returns the changes of one Raft group, newest first. */
-  ofGroup(group: GroupId): LeadershipChange[] {
+  ofGroup(group: RaftGroupId): LeadershipChange[] {
     const found: LeadershipChange[] = [];
     for (const sequence of this.#ofGroup.get(group) ?? []) {
       const change = this.#changes.get(sequence);
@@ -176,7 +176,7 @@ export class LeadershipHistory {
    * Drops the deduplication state of a deleted Raft group. Its changes remain in the history until they are
    * evicted.
    */
-  groupDeleted(group: GroupId): void {
+  groupDeleted(group: RaftGroupId): void {
     this.#floors.delete(group);
   }
 
@@ -194,7 +194,7 @@ export class LeadershipHistory {
     else ofGroup.push(change.sequence);
   }
 
-  #drop(sequence: number | undefined, exists: (group: GroupId) => boolean): void {
+  #evict(sequence: number | undefined, exists: (group: RaftGroupId) => boolean): void {
     const change = sequence === undefined ? undefined : this.#changes.get(sequence);
     if (change === undefined) return;
     const { group, term } = change;

@@ -3,7 +3,7 @@
  */
 
 import { invariant } from '../base/invariant.js';
-import { asGroupId } from '../raft/types.js';
+import { asRaftGroupId } from '../raft/types.js';
 import { isLeadershipReport, type LeadershipChange } from './leadership-change.js';
 import { LeadershipHistory } from './leadership-history.js';
 
@@ -44,7 +44,7 @@ export function historyFromJson(json: unknown): LeadershipHistory {
     trimmedSequence: count(trimmed),
     floors: floors.map((each: unknown) => {
       invariant(Array.isArray(each), 'a leadership history floor must be an array');
-      return [asGroupId(count(each[0])), count(each[1])] as const;
+      return [asRaftGroupId(count(each[0])), count(each[1])] as const;
     }),
     changes: changes.map(changeFromJson),
   });

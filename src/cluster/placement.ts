@@ -21,7 +21,7 @@ export interface Candidate {
    * For the partitions whose preferred leader is this broker, the number in which each other broker is the second
    * replica.
    */
-  readonly heirs: ReadonlyMap<BrokerId, number>;
+  readonly successors: ReadonlyMap<BrokerId, number>;
 }
 
 /** Returns the placement candidate for each of `ids`, with its current replica and preferred leader counts. */
@@ -37,7 +37,7 @@ export function candidatesOf(
     alive: alive.has(id),
     leaderCount: counts.leadersOf(id),
     replicaCount: counts.replicasOf(id),
-    heirs: counts.heirsOf(id),
+    successors: counts.successorsOf(id),
   }));
 }
 
@@ -57,7 +57,7 @@ export function placeReplicas(
   );
   const loads = candidates.map((candidate, order) => ({
     ...candidate,
-    heirs: new Map(candidate.heirs),
+    successors: new Map(candidate.successors),
     order,
   }));
   const placed: BrokerId[][] = [];
@@ -68,12 +68,12 @@ export function placeReplicas(
 interface Load extends Candidate {
   leaderCount: number;
   replicaCount: number;
-  readonly heirs: Map<BrokerId, number>;
+  readonly successors: Map<BrokerId, number>;
   readonly order: number;
 }
 
 function placeOne(loads: Load[], replicationFactor: number): BrokerId[] {
-  const leader = first(
+  const leader = minBy(
     loads,
     (a, b) =>
       Number(b.alive) - Number(a.alive) ||
@@ -87,7 +87,7 @@ function placeOne(loads: Load[], replicationFactor: number): BrokerId[] {
   const turn = ({ order }: Load): number => (order - leader.order + loads.length) % loads.length;
   while (chosen.length < replicationFactor) {
     chosen.push(
-      first(
+      minBy(
         loads.filter((load) => !chosen.includes(load)),
         (a, b) => sharesRack(a) - sharesRack(b) || a.replicaCount - b.replicaCount || turn(a) - turn(b),
       ),
@@ -95,20 +95,20 @@ function placeOne(loads: Load[], replicationFactor: number): BrokerId[] {
   }
   leader.leaderCount += 1;
   for (const load of chosen) load.replicaCount += 1;
-  return [leader.id, ...inTurn(leader, chosen.slice(1))];
+  return [leader.id, ...orderFollowers(leader, chosen.slice(1))];
 }
 
 /** Orders the followers so that the one that is least often second to this leader comes first. */
-function inTurn({ heirs }: Load, followers: readonly Load[]): readonly BrokerId[] {
-  const times = ({ id }: Load): number => heirs.get(id) ?? 0;
+function orderFollowers({ successors }: Load, followers: readonly Load[]): readonly BrokerId[] {
+  const times = ({ id }: Load): number => successors.get(id) ?? 0;
   const ids = followers.toSorted((a, b) => times(a) - times(b)).map(({ id }) => id);
-  const [heir] = ids;
-  if (heir !== undefined) heirs.set(heir, (heirs.get(heir) ?? 0) + 1);
+  const [successor] = ids;
+  if (successor !== undefined) successors.set(successor, (successors.get(successor) ?? 0) + 1);
   return ids;
 }
 
 /** Returns the minimum element according to `compare`. */
-function first(loads: readonly Load[], compare: (a: Load, b: Load) => number): Load {
+function minBy(loads: readonly Load[], compare: (a: Load, b: Load) => number): Load {
   let best: Load | undefined;
   for (const load of loads) if (best === undefined || compare(load, best) < 0) best = load;
   invariant(best !== undefined, 'at least one candidate broker must remain');

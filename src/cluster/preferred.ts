@@ -5,9 +5,9 @@
  * target replica.
  */
 
-import type { BrokerId, GroupId } from '../raft/types.js';
+import type { BrokerId, RaftGroupId } from '../raft/types.js';
 import type { PartitionAssignment } from './cluster-types.js';
-import { desiredMembers, type MembershipView, placeOf } from './desired.js';
+import { desiredMembers, type MembershipView, desiredReplicas } from './desired.js';
 
 /**
  * Returns the preferred leader of a Raft group, or undefined if the group was deleted.
@@ -16,12 +16,12 @@ import { desiredMembers, type MembershipView, placeOf } from './desired.js';
  */
 export function preferredLeader(
   state: MembershipView,
-  group: GroupId,
+  group: RaftGroupId,
   voters: readonly BrokerId[],
 ): BrokerId | undefined {
   if (group === 0) return desiredMembers(state, group, voters)[0];
   const assignment = state.assignment(group);
-  return assignment && placeOf(assignment)[0];
+  return assignment && desiredReplicas(assignment)[0];
 }
 
 /** Counts of the partitions that have a given broker as their preferred leader. */
@@ -37,11 +37,11 @@ export interface LeaderSpread {
  */
 export function leaderSpread(
   assignments: Iterable<PartitionAssignment>,
-  leaderOf: (group: GroupId) => BrokerId | undefined,
+  leaderOf: (group: RaftGroupId) => BrokerId | undefined,
 ): ReadonlyMap<BrokerId, LeaderSpread> {
   const spread = new Map<BrokerId, { preferred: number; ledElsewhere: number }>();
   for (const assignment of assignments) {
-    const preferred = placeOf(assignment)[0];
+    const preferred = desiredReplicas(assignment)[0];
     if (preferred === undefined) continue;
     let counted = spread.get(preferred);
     if (counted === undefined) {

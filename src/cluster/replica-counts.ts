@@ -6,7 +6,7 @@ import type { PartitionAssignment } from './cluster-types.js';
 export class ReplicaCounts {
   readonly #replicas = new Map<BrokerId, number>();
   readonly #leaders = new Map<BrokerId, number>();
-  readonly #heirs = new Map<BrokerId, Map<BrokerId, number>>();
+  readonly #successors = new Map<BrokerId, Map<BrokerId, number>>();
 
   replicasOf(broker: BrokerId): number {
     return this.#replicas.get(broker) ?? 0;
@@ -21,8 +21,8 @@ export class ReplicaCounts {
    * Counts the partitions whose preferred leader is `broker`, grouped by their second replica. Zero counts are
    * omitted.
    */
-  heirsOf(broker: BrokerId): ReadonlyMap<BrokerId, number> {
-    return this.#heirs.get(broker) ?? new Map<BrokerId, number>();
+  successorsOf(broker: BrokerId): ReadonlyMap<BrokerId, number> {
+    return this.#successors.get(broker) ?? new Map<BrokerId, number>();
   }
 
   add(assignment: PartitionAssignment): void {
@@ -35,13 +35,13 @@ export class ReplicaCounts {
 
   #count({ replicas }: PartitionAssignment, by: 1 | -1): void {
     for (const id of replicas) change(this.#replicas, id, by);
-    const [leader, heir] = replicas;
+    const [leader, successor] = replicas;
     if (leader === undefined) return;
     change(this.#leaders, leader, by);
-    if (heir === undefined) return;
-    const heirs = this.#heirs.get(leader) ?? new Map<BrokerId, number>();
-    this.#heirs.set(leader, heirs);
-    change(heirs, heir, by);
+    if (successor === undefined) return;
+    const successors = this.#successors.get(leader) ?? new Map<BrokerId, number>();
+    this.#successors.set(leader, successors);
+    change(successors, successor, by);
   }
 }
 

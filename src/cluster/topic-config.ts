@@ -138,7 +138,7 @@ export function topicConfigProblem(name: TopicConfigName, value: number): string
 }
 
 /** Returns the effective config by merging the overrides with the defaults. */
-export function configInForce(overrides: TopicOverrides): TopicConfig {
+export function effectiveTopicConfig(overrides: TopicOverrides): TopicConfig {
   const of = (name: TopicConfigName): number => overrides[name] ?? TOPIC_CONFIG[name].default;
   return {
     retention_bytes: of('retention_bytes'),
@@ -159,7 +159,7 @@ export function configInForce(overrides: TopicOverrides): TopicConfig {
  * Returns `overrides` with `set` applied and `reset` removed. The key order is fixed, so that all brokers serialize
  * it identically.
  */
-export function altered(
+export function alterOverrides(
   overrides: TopicOverrides,
   set: TopicOverrides,
   reset: readonly TopicConfigName[],

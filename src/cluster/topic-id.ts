@@ -4,13 +4,13 @@
  * A topic ID is the cluster's UUID plus the Raft group ID of partition 0. Raft group IDs are never reused, so every
  * broker derives the same unique ID and can tell which of two topics is newer.
  */
-import { asGroupId, type GroupId } from '../raft/types.js';
+import { asRaftGroupId, type RaftGroupId } from '../raft/types.js';
 
 /** Number of hexadecimal digits in the last (node) field of a UUID, to which the Raft group ID is added. */
 const NODE_DIGITS = 12;
 const NODES = 16 ** NODE_DIGITS;
 
-export function topicIdOf(clusterId: string, firstGroup: GroupId): string {
+export function topicIdOf(clusterId: string, firstGroup: RaftGroupId): string {
   const node = (nodeOf(clusterId) + firstGroup) % NODES;
   return clusterId.slice(0, -NODE_DIGITS) + node.toString(16).padStart(NODE_DIGITS, '0');
 }
@@ -19,8 +19,8 @@ export function topicIdOf(clusterId: string, firstGroup: GroupId): string {
  * Returns the Raft group ID of partition 0 for a topic ID. The result is meaningful only if the topic belongs to
  * this cluster.
  */
-export function firstGroupOf(clusterId: string, id: string): GroupId {
-  return asGroupId((nodeOf(id) - nodeOf(clusterId) + NODES) % NODES);
+export function firstGroupOf(clusterId: string, id: string): RaftGroupId {
+  return asRaftGroupId((nodeOf(id) - nodeOf(clusterId) + NODES) % NODES);
 }
 
 /** Returns whether topic `id` was created after topic `than` in the same cluster. */

@@ -3,10 +3,10 @@
 import { fieldsOf } from './json-fields.js';
 
 /** The permissions that can be granted. `PERMISSION_RESOURCE_TYPE` gives the resource type of each. */
-export const RIGHTS = ['read', 'write', 'manage', 'use', 'monitor', 'admin'] as const;
-export type Right = (typeof RIGHTS)[number];
+export const PERMISSIONS = ['read', 'write', 'manage', 'use', 'monitor', 'admin'] as const;
+export type Right = (typeof PERMISSIONS)[number];
 
-export const RIGHT_ON: Readonly<Record<Right, 'topic' | 'group' | 'cluster'>> = {
+export const PERMISSION_RESOURCE_TYPE: Readonly<Record<Right, 'topic' | 'group' | 'cluster'>> = {
   read: 'topic',
   write: 'topic',
   manage: 'topic',
@@ -83,17 +83,17 @@ export class Users {
   }
 
   put(user: User): void {
-    this.#forgetTokens(user.user);
+    this.#unindexTokens(user.user);
     this.#of.set(user.user, user);
     for (const { sha256 } of user.tokens) this.#byToken.set(sha256, user.user);
   }
 
   delete(name: string): void {
-    this.#forgetTokens(name);
+    this.#unindexTokens(name);
     this.#of.delete(name);
   }
 
-  #forgetTokens(name: string): void {
+  #unindexTokens(name: string): void {
     for (const { sha256 } of this.#of.get(name)?.tokens ?? []) this.#byToken.delete(sha256);
   }
 }
@@ -101,14 +101,16 @@ export class Users {
 /** Returns whether a parsed JSON value is a valid `Grant`. */
 export function isGrant(value: unknown): value is Grant {
   const { right, name, ...rest } = fieldsOf(value);
-  return RIGHTS.some((known) => known === right) && typeof name === 'string' && isEmpty(rest);
+  return PERMISSIONS.some((known) => known === right) && typeof name === 'string' && isEmpty(rest);
 }
 
 /** Returns whether a parsed JSON value is a valid `TokenRecord`. */
 export function isTokenRecord(value: unknown): value is TokenRecord {
   const { sha256, storedKey, serverKey, createdMs, ...rest } = fieldsOf(value);
-  const isWhole = [sha256, storedKey, serverKey].every((hex) => typeof hex === 'string' && SHA256.test(hex));
-  return isWhole && typeof createdMs === 'number' && isEmpty(rest);
+  const hasValidHashes = [sha256, storedKey, serverKey].every(
+    (hex) => typeof hex === 'string' && SHA256.test(hex),
+  );
+  return hasValidHashes && typeof createdMs === 'number' && isEmpty(rest);
 }
 
 const SHA256 = /^[0-9a-f]{64}$/;

@@ -22,32 +22,32 @@ const IDLE_MS_MAX = 10_000;
  * Credentials that the console presents to brokers on behalf of a user. If both fields are absent, the user is
  * anonymous.
  */
-export interface ShownUser {
+export interface UserCredentials {
   readonly user?: string;
   readonly token?: string;
 }
 
-export interface HeldClient {
+export interface ClientLease {
   readonly client: BellwetherClient;
   /** Returns the client to the pool. The caller must call it when it has finished with the client. */
   readonly release: () => void;
 }
 
-interface Opened {
+interface PooledClient {
   readonly client: BellwetherClient;
   uses: number;
   idle: NodeJS.Timeout | undefined;
 }
 
-export class Clients {
-  readonly #open: (shown: ShownUser) => BellwetherClient;
+export class ClientPool {
+  readonly #open: (credentials: UserCredentials) => BellwetherClient;
   readonly #idleMsMax: number;
   /** Open clients, keyed by credentials, least recently used first. */
-  readonly #clients = new Map<string, Opened>();
+  readonly #clients = new Map<string, PooledClient>();
   #uses = 0;
   #streams = 0;
 
-  constructor(open: (shown: ShownUser) => BellwetherClient, idleMsMax = IDLE_MS_MAX) {
+  constructor(open: (credentials: UserCredentials) => BellwetherClient, idleMsMax = IDLE_MS_MAX) {
     this.#open = open;
     this.#idleMsMax = idleMsMax;
   }
@@ -60,53 +60,53 @@ export class Clients {
    * Acquires the user's client for one request or event stream, creating the client if necessary.
    * @throws BellwetherError TOO_MANY_STREAMS if the limit on users, requests or streams has been reached.
    */
-  hold({ user, token }: ShownUser, use: 'request' | 'stream' = 'request'): HeldClient {
+  acquire({ user, token }: UserCredentials, use: 'request' | 'stream' = 'request'): ClientLease {
     const streams = use === 'stream' ? 1 : 0;
     if (this.#streams + streams > STREAMS_MAX) throw tooMany(`${String(STREAMS_MAX)} open pages`);
     if (this.#uses >= USES_MAX) throw tooMany(`${String(USES_MAX)} concurrent requests`);
-    const shown = { ...(user !== undefined && { user }), ...(token !== undefined && { token }) };
-    const key = JSON.stringify(shown);
-    const opened = this.#clients.get(key) ?? this.#make(shown);
+    const credentials = { ...(user !== undefined && { user }), ...(token !== undefined && { token }) };
+    const key = JSON.stringify(credentials);
+    const pooled = this.#clients.get(key) ?? this.#create(credentials);
     this.#clients.delete(key);
-    this.#clients.set(key, opened);
-    clearTimeout(opened.idle);
-    opened.uses += 1;
+    this.#clients.set(key, pooled);
+    clearTimeout(pooled.idle);
+    pooled.uses += 1;
     this.#uses += 1;
     this.#streams += streams;
     let isHeld = true;
     const release = (): void => {
       if (!isHeld) return;
       isHeld = false;
-      opened.uses -= 1;
+      pooled.uses -= 1;
       this.#uses -= 1;
       this.#streams -= streams;
-      if (opened.uses === 0) opened.idle = setTimeout(() => this.#drop(key), this.#idleMsMax).unref();
+      if (pooled.uses === 0) pooled.idle = setTimeout(() => this.#drop(key), this.#idleMsMax).unref();
     };
-    return { client: opened.client, release };
+    return { client: pooled.client, release };
   }
 
   close(): void {
     for (const key of [...this.#clients.keys()]) this.#drop(key);
   }
 
-  #make(shown: ShownUser): Opened {
+  #create(credentials: UserCredentials): PooledClient {
     if (this.#clients.size >= CLIENTS_MAX) {
       const unused = [...this.#clients].find(([, { uses }]) => uses === 0);
       if (unused === undefined) throw tooMany(`${String(CLIENTS_MAX)} concurrent users`);
       this.#drop(unused[0]);
     }
-    return { client: this.#open(shown), uses: 0, idle: undefined };
+    return { client: this.#open(credentials), uses: 0, idle: undefined };
   }
 
   #drop(key: string): void {
-    const opened = this.#clients.get(key);
+    const pooled = this.#clients.get(key);
     this.#clients.delete(key);
-    clearTimeout(opened?.idle);
-    void opened?.client.close();
+    clearTimeout(pooled?.idle);
+    void pooled?.client.close();
   }
 }
 
-function tooMany(bound: string): BellwetherError {
-  const message = `this broker's console has reached its limit of ${bound}: retry later or use the console of another broker`;
+function tooMany(limit: string): BellwetherError {
+  const message = `this broker's console has reached its limit of ${limit}: retry later or use the console of another broker`;
   return new BellwetherError('TOO_MANY_STREAMS', message);
 }

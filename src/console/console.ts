@@ -5,16 +5,16 @@
 
 import type { BellwetherClient } from '../client/index.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
-import type { Answer, HttpCaller, HttpRequest, Site } from '../http/http-server.js';
+import type { HttpResponse, HttpCaller, HttpRequest, Site } from '../http/http-server.js';
 import type { ClusterMap } from '../service/cluster/cluster-map.js';
-import { answerError, answerJson } from './answers.js';
-import { Clients, type ShownUser } from './clients.js';
+import { errorResponse, jsonResponse } from './responses.js';
+import { ClientPool, type UserCredentials } from './clients.js';
 import { download } from './download.js';
 import { events } from './events.js';
-import { checkHost, checkSender } from './guard.js';
+import { checkHost, checkOrigin } from './guard.js';
 import { callMethod, isMethod } from './methods.js';
-import { pageAnswer } from './page.js';
-import { shownToken, tokenCookie } from './token-cookie.js';
+import { servePage } from './page.js';
+import { requestToken, tokenCookie } from './token-cookie.js';
 
 const API = '/console/api/';
 
@@ -47,35 +47,35 @@ export interface ConsoleOptions {
   /** Maps a broker's peer address to its advertised client address. */
   readonly clientAddress: (peerAddress: string) => string;
   /** Creates an SDK client that sends requests on behalf of a user. */
-  readonly connect: (shown: ShownUser) => BellwetherClient;
-  readonly onDefect: (error: unknown) => void;
+  readonly connect: (credentials: UserCredentials) => BellwetherClient;
+  readonly onInternalError: (error: unknown) => void;
 }
 
-export class Console implements Pick<Site, 'answer'> {
+export class Console implements Pick<Site, 'reply'> {
   readonly #options: ConsoleOptions;
-  readonly #clients: Clients;
+  readonly #clients: ClientPool;
   /** The cluster map most recently built for an event stream. */
   #map: { readonly of: string; readonly atMs: number; readonly made: Promise<ClusterMap> } | undefined;
 
   constructor(options: ConsoleOptions) {
     this.#options = options;
-    this.#clients = new Clients(options.connect);
+    this.#clients = new ClientPool(options.connect);
   }
 
-  async answer(request: HttpRequest): Promise<Answer> {
+  async reply(request: HttpRequest): Promise<HttpResponse> {
     const { path } = request;
     try {
       checkHost(request, this.#options.hosts);
-      if (path.startsWith(API)) return await this.#answerCall(request, path.slice(API.length));
+      if (path.startsWith(API)) return await this.#handleApiRequest(request, path.slice(API.length));
     } catch (error) {
       if (request.signal.aborted) throw error;
-      return answerError(error, this.#options.onDefect);
+      return errorResponse(error, this.#options.onInternalError);
     }
     if (!['GET', 'HEAD'].includes(request.method)) {
       return { status: 405, body: 'method not allowed: use GET or HEAD\n' };
     }
     if (!path.startsWith('/console/')) return { status: 302, headers: { location: '/console/' }, body: '' };
-    return pageAnswer(request);
+    return servePage(request);
   }
 
   /** Closes all SDK clients, which aborts their in-flight requests. */
@@ -83,42 +83,48 @@ export class Console implements Pick<Site, 'answer'> {
     this.#clients.close();
   }
 
-  async #answerCall(request: HttpRequest, name: string): Promise<Answer> {
-    checkSender(request);
-    const caller = { ...request.caller, ...shownToken(request) };
+  async #handleApiRequest(request: HttpRequest, name: string): Promise<HttpResponse> {
+    checkOrigin(request);
+    const caller = { ...request.caller, ...requestToken(request) };
     const visitor = this.#options.identify(caller);
     /** All unauthenticated callers share one anonymous client, even if they present an invalid token. */
-    const shown = visitor.user === undefined ? {} : caller;
-    if (request.method === 'POST') return this.#answerPost(request, name, shown, visitor);
+    const credentials = visitor.user === undefined ? {} : caller;
+    if (request.method === 'POST') return this.#handlePost(request, name, credentials, visitor);
     if (request.method !== 'GET') throw notFound(request);
-    if (name === 'session') return answerJson(this.#session(visitor));
+    if (name === 'session') return jsonResponse(this.#session(visitor));
     checkAdmitted(visitor);
-    if (name === 'map') return answerJson(await this.#options.map(caller));
-    if (name === 'events') return this.#events(request, caller, shown);
-    if (name === 'download') return this.#use(shown, (client) => download(client, request.query));
+    if (name === 'map') return jsonResponse(await this.#options.map(caller));
+    if (name === 'events') return this.#events(request, caller, credentials);
+    if (name === 'download')
+      return this.#withClient(credentials, (client) => download(client, request.query));
     throw notFound(request);
   }
 
-  async #answerPost(request: HttpRequest, name: string, shown: ShownUser, visitor: Visitor): Promise<Answer> {
+  async #handlePost(
+    request: HttpRequest,
+    name: string,
+    credentials: UserCredentials,
+    visitor: Visitor,
+  ): Promise<HttpResponse> {
     if (name === 'login') return this.#login(request);
-    if (name === 'logout') return answerJson({ result: null }, tokenCookie(request, undefined));
+    if (name === 'logout') return jsonResponse({ result: null }, tokenCookie(request, undefined));
     if (!isMethod(name)) throw notFound(request);
     checkAdmitted(visitor);
-    return this.#use(shown, async (client) => {
+    return this.#withClient(credentials, async (client) => {
       const { mayManage, clientAddress } = this.#options;
-      const args = await argumentsOf(request, BODY_BYTES_MAX);
+      const args = await readArguments(request, BODY_BYTES_MAX);
       const result = await callMethod(client, { name, args, mayManage, clientAddress });
-      return answerJson({ result: result ?? null });
+      return jsonResponse({ result: result ?? null });
     });
   }
 
-  async #login(request: HttpRequest): Promise<Answer> {
-    const [token] = await argumentsOf(request, LOGIN_BYTES_MAX);
+  async #login(request: HttpRequest): Promise<HttpResponse> {
+    const [token] = await readArguments(request, LOGIN_BYTES_MAX);
     const visitor = typeof token === 'string' && this.#options.identify({ ...request.caller, token });
     if (visitor === false || visitor.user === undefined) {
       throw new BellwetherError('UNAUTHENTICATED', 'the token is invalid or has been revoked');
     }
-    return answerJson({ result: this.#session(visitor) }, tokenCookie(request, token));
+    return jsonResponse({ result: this.#session(visitor) }, tokenCookie(request, token));
   }
 
   #session({ user, isAdmitted }: Visitor) {
@@ -126,14 +132,18 @@ export class Console implements Pick<Site, 'answer'> {
     return { user: user ?? null, mayManage, broker, version, needsToken: !isAdmitted };
   }
 
-  #events({ query, headers, signal }: HttpRequest, caller: HttpCaller, shown: ShownUser): Answer {
-    const { client, release } = this.#clients.hold(shown, 'stream');
+  #events(
+    { query, headers, signal }: HttpRequest,
+    caller: HttpCaller,
+    credentials: UserCredentials,
+  ): HttpResponse {
+    const { client, release } = this.#clients.acquire(credentials, 'stream');
     if (signal.aborted) release();
     else signal.addEventListener('abort', release, { once: true });
     // When a browser reconnects, it sends the ID of the last event it received in the Last-Event-ID header.
     const after = headers['last-event-id'] ?? query.get('after') ?? undefined;
     const afterSequence = after === undefined ? undefined : Number(after);
-    const map = (): Promise<ClusterMap> => this.#mapOf(caller, shown);
+    const map = (): Promise<ClusterMap> => this.#cachedMap(caller, credentials);
     return {
       status: 200,
       type: 'text/event-stream',
@@ -141,7 +151,7 @@ export class Console implements Pick<Site, 'answer'> {
     };
   }
 
-  #mapOf(caller: HttpCaller, { user, token }: ShownUser): Promise<ClusterMap> {
+  #cachedMap(caller: HttpCaller, { user, token }: UserCredentials): Promise<ClusterMap> {
     const of = JSON.stringify([user, token]);
     const atMs = performance.now();
     if (this.#map?.of !== of || atMs - this.#map.atMs > MAP_AGE_MS_MAX) {
@@ -150,8 +160,11 @@ export class Console implements Pick<Site, 'answer'> {
     return this.#map.made;
   }
 
-  async #use(shown: ShownUser, work: (client: BellwetherClient) => Promise<Answer>): Promise<Answer> {
-    const { client, release } = this.#clients.hold(shown);
+  async #withClient(
+    credentials: UserCredentials,
+    work: (client: BellwetherClient) => Promise<HttpResponse>,
+  ): Promise<HttpResponse> {
+    const { client, release } = this.#clients.acquire(credentials);
     try {
       return await work(client);
     } finally {
@@ -160,7 +173,7 @@ export class Console implements Pick<Site, 'answer'> {
   }
 }
 
-async function argumentsOf(request: HttpRequest, bytesMax: number): Promise<readonly unknown[]> {
+async function readArguments(request: HttpRequest, bytesMax: number): Promise<readonly unknown[]> {
   const body = await request.body(bytesMax);
   if (body === undefined) {
     const max = String(bytesMax);
@@ -169,12 +182,12 @@ async function argumentsOf(request: HttpRequest, bytesMax: number): Promise<read
       `the request body exceeds ${max} bytes: send less data per request`,
     );
   }
-  const args = parsed(body.toString());
+  const args = parseJson(body.toString());
   if (Array.isArray(args)) return args as readonly unknown[];
   throw new BellwetherError('INVALID_REQUEST', 'the request body must be a JSON array of method arguments');
 }
 
-function parsed(text: string): unknown {
+function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

@@ -2,14 +2,14 @@
 
 import type { BellwetherClient } from '../client/index.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
-import type { Answer } from '../http/http-server.js';
+import type { HttpResponse } from '../http/http-server.js';
 
 /**
  * Returns the value of the record that the `topic`, `partition` and `offset` query parameters identify.
  * @throws BellwetherError OFFSET_OUT_OF_RANGE if there is no record at the offset, or any error of the SDK's
  * `fetch`.
  */
-export async function download(client: BellwetherClient, query: URLSearchParams): Promise<Answer> {
+export async function download(client: BellwetherClient, query: URLSearchParams): Promise<HttpResponse> {
   const topic = query.get('topic') ?? '';
   const [partition, offset] = ['partition', 'offset'].map((name) => Number(query.get(name) ?? NaN));
   const { records } = await client.fetch({ topic, partition: partition ?? NaN }, offset ?? NaN, {

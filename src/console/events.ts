@@ -11,12 +11,12 @@ import type { ClusterMap } from '../service/cluster/cluster-map.js';
  * Interval between checks of the cluster map. Each check sends either the map or a keep-alive comment, so a client
  * that has stopped reading is detected by its unread data.
  */
-const LOOK_MS = 1_000;
+const MAP_CHECK_INTERVAL_MS = 1_000;
 /**
  * Maximum delay before the cluster map is checked after a leader change. The change may indicate a broker failure,
  * which only the map reports.
  */
-const LOOK_AFTER_CHANGE_MS = 100;
+const MAP_CHECK_AFTER_CHANGE_MS = 100;
 /** Time that the browser waits before it reconnects. */
 const RETRY_MS = 500;
 
@@ -31,7 +31,7 @@ export interface EventSources {
 export async function* events(sources: EventSources): AsyncGenerator<string, void, undefined> {
   yield `retry: ${String(RETRY_MS)}\n\n`;
   try {
-    yield* told(sources);
+    yield* clusterEvents(sources);
   } catch (error) {
     if (!(error instanceof BellwetherError)) throw error;
     const { reason, message } = error;
@@ -39,28 +39,28 @@ export async function* events(sources: EventSources): AsyncGenerator<string, voi
   }
 }
 
-async function* told({
+async function* clusterEvents({
   client,
   afterSequence,
   map,
   signal,
 }: EventSources): AsyncGenerator<string, void, undefined> {
-  const changes = new Awaited(client.watchLeadership({ afterSequence, signal }));
+  const changes = new ChangePoller(client.watchLeadership({ afterSequence, signal }));
   let known = '';
-  let lookAtMs = 0;
+  let checkAtMs = 0;
   while (!signal.aborted) {
     const nowMs = performance.now();
-    if (nowMs >= lookAtMs) {
+    if (nowMs >= checkAtMs) {
       // Align the checks of all streams to the same instant, so that they can share one cached map.
-      lookAtMs = nowMs - (nowMs % LOOK_MS) + LOOK_MS;
+      checkAtMs = nowMs - (nowMs % MAP_CHECK_INTERVAL_MS) + MAP_CHECK_INTERVAL_MS;
       const now = await map();
-      const outline = outlineOf(now);
-      yield outline === known ? ':\n\n' : event('map', now);
-      known = outline;
+      const fingerprint = fingerprintOf(now);
+      yield fingerprint === known ? ':\n\n' : event('map', now);
+      known = fingerprint;
     }
-    const change = await changes.next(lookAtMs - performance.now());
+    const change = await changes.next(checkAtMs - performance.now());
     if (change === undefined) continue;
-    lookAtMs = Math.min(lookAtMs, performance.now() + LOOK_AFTER_CHANGE_MS);
+    checkAtMs = Math.min(checkAtMs, performance.now() + MAP_CHECK_AFTER_CHANGE_MS);
     yield `id: ${String(change.sequence)}\n${event('leadership', change)}`;
   }
 }
@@ -73,7 +73,7 @@ function event(name: string, data: object): string {
  * Returns a fingerprint of the parts of the cluster map that leader change events do not update. For each partition
  * it includes whether there is a leader, but not which broker it is.
  */
-function outlineOf({ brokers, alive, controller, topics }: ClusterMap): string {
+function fingerprintOf({ brokers, alive, controller, topics }: ClusterMap): string {
   const outlines = topics.map(({ name, leaders, preferred }) => [
     name,
     preferred,
@@ -83,11 +83,11 @@ function outlineOf({ brokers, alive, controller, topics }: ClusterMap): string {
 }
 
 /** Wraps a stream of leader changes so that it can be polled with a timeout without losing a change. */
-class Awaited {
+class ChangePoller {
   readonly #changes: AsyncIterator<LeadershipChange>;
   #arrived: IteratorResult<LeadershipChange> | undefined;
   #failure: Error | undefined;
-  #isAsked = false;
+  #isPending = false;
   #wake: () => void = () => undefined;
 
   constructor(changes: AsyncIterable<LeadershipChange>) {
@@ -99,7 +99,7 @@ class Awaited {
    * @throws BellwetherError if the leadership watch fails, or SHUTTING_DOWN if the broker is stopping.
    */
   async next(waitMs: number): Promise<LeadershipChange | undefined> {
-    if (!this.#isAsked) this.#ask();
+    if (!this.#isPending) this.#requestNext();
     if (this.#arrived === undefined && this.#failure === undefined) await this.#wait(waitMs);
     if (this.#failure !== undefined) throw this.#failure;
     const arrived = this.#arrived;
@@ -107,12 +107,12 @@ class Awaited {
     if (arrived.done === true)
       throw new BellwetherError('SHUTTING_DOWN', 'the broker that serves this console is shutting down');
     this.#arrived = undefined;
-    this.#isAsked = false;
+    this.#isPending = false;
     return arrived.value;
   }
 
-  #ask(): void {
-    this.#isAsked = true;
+  #requestNext(): void {
+    this.#isPending = true;
     this.#changes.next().then(
       (result) => {
         this.#arrived = result;

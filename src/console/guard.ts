@@ -11,7 +11,7 @@ import type { HttpRequest } from '../http/http-server.js';
  * Custom header that every POST request must carry. A cross-origin script could send it only after a CORS
  * preflight, which the console never approves.
  */
-export const OWN_HEADER = 'x-bellwether-console';
+export const CSRF_HEADER = 'x-bellwether-console';
 
 /**
  * Validates the Host header to prevent DNS rebinding, in which requests still carry the attacker's host name. IP
@@ -30,25 +30,28 @@ export function checkHost({ headers: { host = '' } }: HttpRequest, hosts: Readon
  * Validates that a request comes from the console's own origin.
  * @throws BellwetherError PERMISSION_DENIED for a cross-origin request, or for a POST without the required headers.
  */
-export function checkSender({ method, headers }: HttpRequest): void {
+export function checkOrigin({ method, headers }: HttpRequest): void {
   const { origin, host = '', 'sec-fetch-site': site = 'same-origin', 'content-type': type = '' } = headers;
   const from = origin === undefined ? undefined : urlOf(origin);
-  const isOwn = origin === undefined || (from !== undefined && from.host === hostBy(from, host));
-  if (!isOwn || !['same-origin', 'none'].includes(site)) {
-    throw refused(
+  const isSameOrigin =
+    origin === undefined || (from !== undefined && from.host === normalizeHost(from, host));
+  if (!isSameOrigin || !['same-origin', 'none'].includes(site)) {
+    throw permissionDenied(
       'cross-origin request rejected: if you use a reverse proxy, configure it to forward the Host header',
     );
   }
   if (method !== 'POST') return;
-  if (headers[OWN_HEADER] !== '1' || !/^application\/json *(;|$)/i.test(type)) {
-    throw refused(`a POST request requires the headers content-type: application/json and ${OWN_HEADER}: 1`);
+  if (headers[CSRF_HEADER] !== '1' || !/^application\/json *(;|$)/i.test(type)) {
+    throw permissionDenied(
+      `a POST request requires the headers content-type: application/json and ${CSRF_HEADER}: 1`,
+    );
   }
 }
 
 /**
  * Normalizes the Host header for comparison with an origin, by removing the default port of the origin's scheme.
  */
-function hostBy({ protocol }: URL, host: string): string | undefined {
+function normalizeHost({ protocol }: URL, host: string): string | undefined {
   return urlOf(`${protocol}//${host}`)?.host;
 }
 
@@ -56,6 +59,6 @@ function urlOf(text: string): URL | undefined {
   return URL.canParse(text) ? new URL(text) : undefined;
 }
 
-function refused(message: string): BellwetherError {
+function permissionDenied(message: string): BellwetherError {
   return new BellwetherError('PERMISSION_DENIED', message);
 }

@@ -2,7 +2,7 @@
 
 import type { Admin, BellwetherClient, FetchResult } from '../client/index.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
-import { isObject, sentRecords, shownFetch } from './shown-bytes.js';
+import { isObject, decodeRecords, encodeFetchResult } from './record-encoding.js';
 
 /** Maximum `timeoutMs` that a console call may request. */
 const TIMEOUT_MS_MAX = 60_000;
@@ -84,27 +84,29 @@ export async function callMethod(
   { name, args, mayManage, clientAddress }: MethodCall,
 ): Promise<unknown> {
   const given: unknown[] = args.map((argument) => argument ?? undefined);
-  if (!mayManage && effectOf(name) === 'changes' && !isDryRun(name, given)) throw readsOnly(name);
+  if (!mayManage && effectOf(name) === 'changes' && !isDryRun(name, given)) throw readOnlyError(name);
   given.forEach(checkTimeout);
-  if (name === 'produce') given[1] = sentRecords(given[1]);
+  if (name === 'produce') given[1] = decodeRecords(given[1]);
   const owner: object = Object.hasOwn(METHODS.client, name) ? client : client.admin;
   const result = await (owner as Readonly<Record<string, Method>>)[name]?.(...given);
-  return name === 'fetch' ? shownFetch(result as FetchResult) : withAddresses(result, clientAddress);
+  return name === 'fetch'
+    ? encodeFetchResult(result as FetchResult)
+    : withClientAddresses(result, clientAddress);
 }
 
 /**
  * Replaces the peer addresses in a result with client addresses. The console connects to peer listeners, so brokers
  * return peer addresses, but users expect the client addresses.
  */
-function withAddresses(result: unknown, clientAddress: MethodCall['clientAddress']): unknown {
-  if (Array.isArray(result)) return result.map((each) => withAddresses(each, clientAddress));
+function withClientAddresses(result: unknown, clientAddress: MethodCall['clientAddress']): unknown {
+  if (Array.isArray(result)) return result.map((each) => withClientAddresses(each, clientAddress));
   if (!isObject(result)) return result;
   const { address, leaderAddress, brokers } = result;
   return {
     ...result,
     ...(typeof address === 'string' && { address: clientAddress(address) }),
     ...(typeof leaderAddress === 'string' && { leaderAddress: clientAddress(leaderAddress) }),
-    ...(Array.isArray(brokers) && { brokers: withAddresses(brokers, clientAddress) }),
+    ...(Array.isArray(brokers) && { brokers: withClientAddresses(brokers, clientAddress) }),
   };
 }
 
@@ -112,7 +114,7 @@ function isDryRun(name: string, [request]: readonly unknown[]): boolean {
   return name === 'partitionFailover' && isObject(request) && request['dryRun'] === true;
 }
 
-function readsOnly(name: string): BellwetherError {
+function readOnlyError(name: string): BellwetherError {
   const message = `${name} is not allowed because the console is read-only: start the broker with --console manage`;
   return new BellwetherError('PERMISSION_DENIED', message, { metadata: { method: name } });
 }

@@ -2,13 +2,13 @@
 
 import { readFile } from 'node:fs/promises';
 import { extname } from 'node:path';
-import type { Answer, HttpRequest } from '../http/http-server.js';
+import type { HttpResponse, HttpRequest } from '../http/http-server.js';
 
 /**
  * Content Security Policy that allows scripts and resources only from this broker, and forbids embedding the page
  * in a frame.
  */
-const POLICY =
+const CONTENT_SECURITY_POLICY =
   "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; " +
   "frame-ancestors 'none'; base-uri 'none'; form-action 'self'";
 
@@ -21,7 +21,7 @@ const TYPES: Readonly<Record<string, string>> = {
 };
 
 /** Location of dist/console/. The relative path depends on whether this module runs from src/ or from dist/src/. */
-const BUILT = new URL(
+const BUILD_DIRECTORY = new URL(
   import.meta.url.endsWith('.ts') ? '../../dist/console/' : '../../console/',
   import.meta.url,
 );
@@ -30,27 +30,27 @@ const BUILT = new URL(
  * Serves a path under /console/. An asset path returns that file, and any view's URL returns index.html for
  * client-side routing.
  */
-export async function pageAnswer(
+export async function servePage(
   { path, headers }: Pick<HttpRequest, 'path' | 'headers'>,
-  folder = BUILT,
-): Promise<Answer> {
+  directory = BUILD_DIRECTORY,
+): Promise<HttpResponse> {
   const [, asset] = /^\/console\/assets\/([\w-][\w.-]*)$/.exec(path) ?? [];
   // A dot indicates a file name only in the first path segment. In later segments it may be part of a topic name.
-  if (asset === undefined && /^\/console\/([^/]*\.[^/]*|assets\/.*)$/.test(path)) return nothing(path);
+  if (asset === undefined && /^\/console\/([^/]*\.[^/]*|assets\/.*)$/.test(path)) return notFound(path);
   const file = asset === undefined ? 'index.html' : `assets/${asset}`;
-  const packed = /\bgzip\b/.test(String(headers['accept-encoding']))
-    ? await read(`${file}.gz`, folder)
+  const gzipped = /\bgzip\b/.test(String(headers['accept-encoding']))
+    ? await read(`${file}.gz`, directory)
     : undefined;
-  const body = packed ?? (await read(file, folder));
-  if (body === undefined) return asset === undefined ? notBuilt() : nothing(path);
+  const body = gzipped ?? (await read(file, directory));
+  if (body === undefined) return asset === undefined ? notBuilt() : notFound(path);
   return {
     status: 200,
     type: TYPES[extname(file)] ?? 'application/octet-stream',
     headers: {
-      'content-security-policy': POLICY,
+      'content-security-policy': CONTENT_SECURITY_POLICY,
       'referrer-policy': 'no-referrer',
       vary: 'accept-encoding',
-      ...(packed !== undefined && { 'content-encoding': 'gzip' }),
+      ...(gzipped !== undefined && { 'content-encoding': 'gzip' }),
       // Asset file names contain a content hash, so they can be cached indefinitely.
       ...(asset !== undefined && { 'cache-control': 'public, max-age=31536000, immutable' }),
     },
@@ -58,14 +58,14 @@ export async function pageAnswer(
   };
 }
 
-function read(file: string, folder: URL): Promise<Buffer | undefined> {
-  return readFile(new URL(file, folder)).catch(() => undefined);
+function read(file: string, directory: URL): Promise<Buffer | undefined> {
+  return readFile(new URL(file, directory)).catch(() => undefined);
 }
 
-function nothing(path: string): Answer {
+function notFound(path: string): HttpResponse {
   return { status: 404, body: `${path} was not found; the console is at /console/\n` };
 }
 
-function notBuilt(): Answer {
+function notBuilt(): HttpResponse {
   return { status: 503, body: 'the console has not been built: run "npm run build" and reload this page\n' };
 }

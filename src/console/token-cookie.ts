@@ -5,9 +5,9 @@ import type { HttpRequest } from '../http/http-server.js';
 const NAME = 'bellwether-token';
 
 /** Returns the token of a request. A token in the Authorization header takes precedence over the cookie. */
-export function shownToken({ caller, headers: { cookie = '' } }: HttpRequest): { readonly token?: string } {
-  const [, kept] = new RegExp(`(?:^|; *)${NAME}=([^;]+)`).exec(cookie) ?? [];
-  const token = caller.token ?? kept;
+export function requestToken({ caller, headers: { cookie = '' } }: HttpRequest): { readonly token?: string } {
+  const [, stored] = new RegExp(`(?:^|; *)${NAME}=([^;]+)`).exec(cookie) ?? [];
+  const token = caller.token ?? stored;
   return token === undefined ? {} : { token };
 }
 
@@ -21,8 +21,8 @@ export function tokenCookie(
   token: string | undefined,
 ): Readonly<Record<string, string>> {
   const isSecure = caller.hasTls || origin.startsWith('https:');
-  const kept = token === undefined ? `${NAME}=; Max-Age=0` : `${NAME}=${token}`;
+  const stored = token === undefined ? `${NAME}=; Max-Age=0` : `${NAME}=${token}`;
   return {
-    'set-cookie': `${kept}; Path=/console; HttpOnly; SameSite=Strict${isSecure ? '; Secure' : ''}`,
+    'set-cookie': `${stored}; Path=/console; HttpOnly; SameSite=Strict${isSecure ? '; Secure' : ''}`,
   };
 }

@@ -1,6 +1,13 @@
 /** One member of a consumer group: what it said, and the answers that it waits for. Pure. */
 
-import type { AssignmentProtocol, Joined, JoinRequest, KeptMember, Refusal, Synced } from './membership.js';
+import type {
+  AssignmentProtocol,
+  JoinResult,
+  JoinRequest,
+  MemberMetadata,
+  GroupRejection,
+  SyncResult,
+} from './membership.js';
 
 const NOTHING = new Uint8Array();
 
@@ -9,22 +16,22 @@ export class GroupMember {
   request: JoinRequest;
   assignment: Uint8Array = NOTHING;
   /** When it was last heard, by the clock of the coordinator. */
-  heardMs: number;
+  lastHeartbeatMs: number;
   /** Cancels the timer that looks whether it is still heard. */
   expiry: () => void = () => undefined;
   /** Commits in the present generation of which it is not certain yet what became. */
   openCommits = new Set<object>();
-  #joining: ((outcome: Joined | Refusal) => void) | undefined;
-  #syncing: ((outcome: Synced | Refusal) => void) | undefined;
+  #joining: ((outcome: JoinResult | GroupRejection) => void) | undefined;
+  #syncing: ((outcome: SyncResult | GroupRejection) => void) | undefined;
 
   constructor(id: string, request: JoinRequest, nowMs: number) {
     this.id = id;
     this.request = request;
-    this.heardMs = nowMs;
+    this.lastHeartbeatMs = nowMs;
   }
 
   /** One that another coordinator had. What it has committed there may be on its way still. */
-  static kept({ id, request, assignment }: KeptMember, nowMs: number): GroupMember {
+  static restore({ id, request, assignment }: MemberMetadata, nowMs: number): GroupMember {
     const member = new GroupMember(id, { ...request, memberId: id }, nowMs);
     member.assignment = assignment;
     member.openCommits.add({});
@@ -41,7 +48,7 @@ export class GroupMember {
 
   /** A member that waits for an answer is there. */
   get isWaiting(): boolean {
-    return this.isJoining || this.isSyncing || this.request.presence?.isThere() === true;
+    return this.isJoining || this.isSyncing || this.request.presence?.isConnected() === true;
   }
 
   get isStatic(): boolean {
@@ -56,7 +63,7 @@ export class GroupMember {
     return this.request.protocols.some(({ name }) => name === protocol);
   }
 
-  wantsSame(protocols: readonly AssignmentProtocol[]): boolean {
+  hasSameProtocols(protocols: readonly AssignmentProtocol[]): boolean {
     const { protocols: own } = this.request;
     if (own.length !== protocols.length) return false;
     return own.every(({ name, metadata }, i) => {
@@ -66,38 +73,38 @@ export class GroupMember {
   }
 
   /** An answer that was waited for before is given up: the client has sent its request again. */
-  join(): Promise<Joined | Refusal> {
-    this.answerJoin({ refusal: 'rebalancing' });
+  join(): Promise<JoinResult | GroupRejection> {
+    this.completeJoin({ refusal: 'rebalancing' });
     return new Promise((resolve) => {
       this.#joining = resolve;
     });
   }
 
-  sync(): Promise<Synced | Refusal> {
-    this.answerSync({ refusal: 'rebalancing' });
+  sync(): Promise<SyncResult | GroupRejection> {
+    this.completeSync({ refusal: 'rebalancing' });
     return new Promise((resolve) => {
       this.#syncing = resolve;
     });
   }
 
-  answerJoin(outcome: Joined | Refusal): void {
+  completeJoin(outcome: JoinResult | GroupRejection): void {
     const resolve = this.#joining;
     this.#joining = undefined;
     resolve?.(outcome);
   }
 
-  answerSync(outcome: Synced | Refusal): void {
+  completeSync(outcome: SyncResult | GroupRejection): void {
     const resolve = this.#syncing;
     this.#syncing = undefined;
     resolve?.(outcome);
   }
 
   /** It is no member any more. */
-  dismiss(refusal: Refusal): void {
+  evict(refusal: GroupRejection): void {
     this.expiry();
-    this.answerJoin(refusal);
-    this.answerSync(refusal);
-    this.request.presence?.dismissed();
+    this.completeJoin(refusal);
+    this.completeSync(refusal);
+    this.request.presence?.evicted();
   }
 }
 

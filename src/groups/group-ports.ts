@@ -1,6 +1,6 @@
 /** What a consumer group needs of its coordinator. */
 
-import type { KeptGroup } from './membership.js';
+import type { GroupMetadata } from './membership.js';
 
 export interface GroupClock {
   monotonicMs(): number;
@@ -16,12 +16,12 @@ export interface GroupPorts {
    * members have said of what they want, each in each way in which it could be assigned. Undefined when the group has had
    * the last one.
    */
-  nextGeneration(wishes: readonly Uint8Array[]): Promise<number | undefined>;
+  nextGeneration(subscriptions: readonly Uint8Array[]): Promise<number | undefined>;
   /**
    * Keeps what the members have in a generation, for the next coordinator; undefined once there is nothing to keep. Nobody
    * waits for it: a coordinator that finds nothing has all members join anew.
    */
-  keep(generation: number, group: KeptGroup | undefined): void;
+  storeMetadata(generation: number, group: GroupMetadata | undefined): void;
   /** Resolves once it is certain that nobody else coordinates the group yet; else rejects. */
   confirm(): Promise<void>;
   /** The group cannot go on here, and has sent its members away. */

@@ -1,17 +1,17 @@
 /** The consumer groups that a broker coordinates, by the partition that keeps their generations. Pure. */
 
-import type { ConsumerGroup } from './consumer-group.js';
+import type { ClassicGroup } from './classic-group.js';
 
-interface Home {
+interface Shard {
   /** In which this broker leads the partition. */
   readonly term: number;
-  readonly groups: Map<string, ConsumerGroup>;
+  readonly groups: Map<string, ClassicGroup>;
   /** Ends the watch over who leads it. */
   readonly unwatch: () => void;
 }
 
 export class GroupRegistry {
-  readonly #homes = new Map<number, Home>();
+  readonly #shards = new Map<number, Shard>();
 
   /**
    * Groups of a partition that this broker leads in `term`. `watch` calls back whenever that may have changed, and returns
@@ -20,31 +20,31 @@ export class GroupRegistry {
   groupsOf(
     partition: number,
     term: number,
-    watch: (look: () => void) => () => void,
+    watch: (onChange: () => void) => () => void,
     isLed: () => boolean,
-    begin: (groups: Map<string, ConsumerGroup>) => void,
-  ): Map<string, ConsumerGroup> {
-    const known = this.#homes.get(partition);
+    load: (groups: Map<string, ClassicGroup>) => void,
+  ): Map<string, ClassicGroup> {
+    const known = this.#shards.get(partition);
     if (known?.term === term) return known.groups;
-    if (known !== undefined) this.#dismiss(partition, known);
+    if (known !== undefined) this.#unload(partition, known);
     const unwatch = watch(() => {
-      if (!isLed()) this.#dismiss(partition, home);
+      if (!isLed()) this.#unload(partition, shard);
     });
-    const home: Home = { term, groups: new Map(), unwatch };
-    this.#homes.set(partition, home);
-    begin(home.groups);
-    return home.groups;
+    const shard: Shard = { term, groups: new Map(), unwatch };
+    this.#shards.set(partition, shard);
+    load(shard.groups);
+    return shard.groups;
   }
 
   /** True for a group that is coordinated here, at that partition, and has members. */
   hasMembers(partition: number, group: string): boolean {
-    return this.#homes.get(partition)?.groups.get(group)?.isEmpty === false;
+    return this.#shards.get(partition)?.groups.get(group)?.isEmpty === false;
   }
 
   /** The members find who leads now. */
-  #dismiss(partition: number, home: Home): void {
-    home.unwatch();
-    if (this.#homes.get(partition) === home) this.#homes.delete(partition);
-    for (const group of home.groups.values()) group.close({ refusal: 'notCoordinator' });
+  #unload(partition: number, shard: Shard): void {
+    shard.unwatch();
+    if (this.#shards.get(partition) === shard) this.#shards.delete(partition);
+    for (const group of shard.groups.values()) group.close({ refusal: 'notCoordinator' });
   }
 }

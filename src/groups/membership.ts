@@ -30,11 +30,11 @@ export interface JoinRequest {
 }
 
 export interface Presence {
-  isThere(): boolean;
+  isConnected(): boolean;
   /** Members come or go: it is to join anew. */
-  sentAway(): void;
+  rejoinRequested(): void;
   /** It is no member any more. */
-  dismissed(): void;
+  evicted(): void;
 }
 
 export interface JoinedMember {
@@ -43,7 +43,7 @@ export interface JoinedMember {
   readonly metadata: Uint8Array;
 }
 
-export interface Joined {
+export interface JoinResult {
   readonly memberId: string;
   readonly generation: number;
   readonly protocolType: string;
@@ -70,18 +70,18 @@ export interface SyncRequest extends MemberRef {
   readonly assignments: readonly { readonly memberId: string; readonly assignment: Uint8Array }[];
 }
 
-export interface Synced {
+export interface SyncResult {
   readonly protocolType: string;
   readonly protocol: string;
   readonly assignment: Uint8Array;
 }
 
-export interface Refusal {
-  readonly refusal: RefusalReason;
+export interface GroupRejection {
+  readonly refusal: GroupRejectionReason;
   readonly memberId?: string;
 }
 
-export type RefusalReason =
+export type GroupRejectionReason =
   /** The group is coordinated elsewhere. */
   | 'notCoordinator'
   /** The coordinator could not store the generation: try again. */
@@ -105,19 +105,19 @@ export type RefusalReason =
   /** The user has no right to the group. */
   | 'denied';
 
-export function isRefusal(outcome: object): outcome is Refusal {
+export function isGroupRejection(outcome: object): outcome is GroupRejection {
   return 'refusal' in outcome;
 }
 
 /** A group with all that its members have, for the next coordinator. */
-export interface KeptGroup {
+export interface GroupMetadata {
   readonly protocolType: string;
   readonly protocol: string;
   readonly leader: string;
-  readonly members: readonly KeptMember[];
+  readonly members: readonly MemberMetadata[];
 }
 
-export interface KeptMember {
+export interface MemberMetadata {
   readonly id: string;
   readonly request: Omit<JoinRequest, 'memberId' | 'presence'>;
   readonly assignment: Uint8Array;

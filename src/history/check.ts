@@ -3,7 +3,7 @@
  * (jepsen.tests.kafka). It uses only client observations, so it works for both the simulator and a real cluster.
  */
 import { type Anomaly, type AnomalyCounts, Findings } from './anomaly.js';
-import { checkFates } from './fates.js';
+import { checkSendOutcomes } from './send-outcomes.js';
 import { historiesByKey, type KeyHistory } from './key-history.js';
 import { checkPollOrder } from './poll-order.js';
 import { checkSendOrder } from './send-order.js';
@@ -38,8 +38,8 @@ export function checkHistory(operations: Iterable<Operation>): HistoryReport {
   const findings = new Findings();
   const histories = historiesByKey(operations);
   for (const history of histories) {
-    checkFates(history, findings);
-    checkPlaces(history, findings);
+    checkSendOutcomes(history, findings);
+    checkOffsetMapping(history, findings);
     checkPollOrder(history, findings);
     checkSendOrder(history, findings);
   }
@@ -69,28 +69,28 @@ export function describeReport(report: HistoryReport): string {
 }
 
 /** Checks that offsets and values map one to one. Reports `inconsistent-offsets` and `duplicate`. */
-function checkPlaces(history: KeyHistory, findings: Findings): void {
+function checkOffsetMapping(history: KeyHistory, findings: Findings): void {
   const { key } = history;
-  for (const [offset, sightings] of history.disputed) {
+  for (const [offset, observations] of history.conflictingOffsets) {
     findings.add('inconsistent-offsets', () => {
-      const values = sightings.map(({ value }) => value);
+      const values = observations.map(({ value }) => value);
       return {
         key,
         offsets: [offset],
         values,
-        operations: sightings.map(({ operation }) => operation),
+        operations: observations.map(({ operation }) => operation),
         text: `offset ${offset} of ${key} was observed with different values: ${values.join(', ')}`,
       };
     });
   }
-  for (const [value, sightings] of history.repeated) {
+  for (const [value, observations] of history.duplicateValues) {
     findings.add('duplicate', () => {
-      const offsets = sightings.map(({ offset }) => offset);
+      const offsets = observations.map(({ offset }) => offset);
       return {
         key,
         offsets,
         values: [value],
-        operations: sightings.map(({ operation }) => operation),
+        operations: observations.map(({ operation }) => operation),
         text: `value ${value} of ${key} was read at multiple offsets: ${offsets.join(', ')}`,
       };
     });

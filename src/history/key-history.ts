@@ -4,7 +4,7 @@ import { WITNESSES_MAX } from './anomaly.js';
 import type { Assign, Operation, Poll, Send } from './types.js';
 
 /** A value at an offset, and the first operation that observed it there. */
-export interface Sighting {
+export interface Observation {
   readonly offset: number;
   readonly value: number;
   readonly operation: Send | Poll;
@@ -19,14 +19,14 @@ export class KeyHistory {
   readonly reads: (Poll | Assign)[] = [];
   readonly sendOf = new Map<number, Send>();
   /** The first observation of each value by a poll. */
-  readonly readOf = new Map<number, Sighting>();
+  readonly readOf = new Map<number, Observation>();
   /** The first observation of each offset, by a poll or an acknowledged send. */
-  readonly sightingAt = new Map<number, Sighting>();
+  readonly observationAt = new Map<number, Observation>();
   /** Values read at more than one offset, with one observation per offset, up to `WITNESSES_MAX`. */
-  readonly repeated = new Map<number, Sighting[]>();
+  readonly duplicateValues = new Map<number, Observation[]>();
   /** Offsets observed with more than one value, with one observation per value, up to `WITNESSES_MAX`. */
-  readonly disputed = new Map<number, Sighting[]>();
-  readonly known = new KnownOffsets(() => this.sightingAt.keys());
+  readonly conflictingOffsets = new Map<number, Observation[]>();
+  readonly known = new KnownOffsets(() => this.observationAt.keys());
   /** Highest offset read, or -1 if nothing was read. */
   highestRead = -1;
 
@@ -45,7 +45,8 @@ export class KeyHistory {
     invariant(!this.sendOf.has(value), 'a value must be sent to a key only once', { key, value });
     this.sendOf.set(value, send);
     this.sends.push(send);
-    if (send.outcome === 'ok' && offset !== undefined) this.#seeOffset({ offset, value, operation: send });
+    if (send.outcome === 'ok' && offset !== undefined)
+      this.#observeOffset({ offset, value, operation: send });
   }
 
   #addPoll(poll: Poll): void {
@@ -54,34 +55,36 @@ export class KeyHistory {
       if (offset > this.highestRead) this.highestRead = offset;
       const first = this.readOf.get(value);
       // Skip a repeated read of the same value at the same offset.
-      if (first?.offset === offset && this.sightingAt.get(offset)?.value === value) continue;
-      const sighting = { offset, value, operation: poll };
-      if (first === undefined) this.readOf.set(value, sighting);
-      else note(this.repeated, value, first, sighting, (other) => other.offset === offset);
-      this.#seeOffset(sighting);
+      if (first?.offset === offset && this.observationAt.get(offset)?.value === value) continue;
+      const observation = { offset, value, operation: poll };
+      if (first === undefined) this.readOf.set(value, observation);
+      else
+        recordConflict(this.duplicateValues, value, first, observation, (other) => other.offset === offset);
+      this.#observeOffset(observation);
     }
   }
 
-  #seeOffset(sighting: Sighting): void {
-    const { offset, value } = sighting;
-    const first = this.sightingAt.get(offset);
-    if (first === undefined) this.sightingAt.set(offset, sighting);
-    else note(this.disputed, offset, first, sighting, (other) => other.value === value);
+  #observeOffset(observation: Observation): void {
+    const { offset, value } = observation;
+    const first = this.observationAt.get(offset);
+    if (first === undefined) this.observationAt.set(offset, observation);
+    else
+      recordConflict(this.conflictingOffsets, offset, first, observation, (other) => other.value === value);
   }
 }
 
 /** Records `next` as conflicting with `first`, unless an equivalent observation is already recorded. */
-function note(
-  conflicts: Map<number, Sighting[]>,
+function recordConflict(
+  conflicts: Map<number, Observation[]>,
   id: number,
-  first: Sighting,
-  next: Sighting,
-  isSame: (other: Sighting) => boolean,
+  first: Observation,
+  next: Observation,
+  isSame: (other: Observation) => boolean,
 ): void {
   if (isSame(first)) return;
-  const sightings = conflicts.get(id);
-  if (sightings === undefined) conflicts.set(id, [first, next]);
-  else if (sightings.length < WITNESSES_MAX && !sightings.some(isSame)) sightings.push(next);
+  const observations = conflicts.get(id);
+  if (observations === undefined) conflicts.set(id, [first, next]);
+  else if (observations.length < WITNESSES_MAX && !observations.some(isSame)) observations.push(next);
 }
 
 /** Groups operations by key, in order of each key's first occurrence. */

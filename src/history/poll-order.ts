@@ -4,7 +4,7 @@ import type { KeyHistory } from './key-history.js';
 import type { Poll, ReadRecord } from './types.js';
 
 /** The last record that a process read, and the poll that returned it. */
-interface Place {
+interface Position {
   readonly offset: number;
   /** The record's value. Undefined for the initial position, before any record is read. */
   readonly value: number | undefined;
@@ -22,7 +22,7 @@ const INSIDE = { skip: 'int-poll-skip', nonmonotonic: 'int-nonmonotonic-poll' } 
  * after an assign, must start at the requested offset.
  */
 export function checkPollOrder(history: KeyHistory, findings: Findings): void {
-  const lastOf = new Map<number, Place>();
+  const lastOf = new Map<number, Position>();
   for (const operation of history.reads) {
     if (operation.kind === 'assign') {
       lastOf.delete(operation.process);
@@ -45,7 +45,7 @@ export function checkPollOrder(history: KeyHistory, findings: Findings): void {
 
 function checkStep(
   history: KeyHistory,
-  last: Place,
+  last: Position,
   [offset, value]: ReadRecord,
   poll: Poll,
   names: typeof BETWEEN | typeof INSIDE,

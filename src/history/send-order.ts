@@ -8,7 +8,7 @@ export function checkSendOrder(history: KeyHistory, findings: Findings): void {
   const lastOf = new Map<number, { readonly offset: number; readonly send: Send }>();
   for (const send of history.sends) {
     if (send.outcome === 'failed') continue;
-    const offset = placeOf(history, send);
+    const offset = offsetOf(history, send);
     if (offset === undefined) continue;
     const last = lastOf.get(send.process);
     if (last !== undefined && offset <= last.offset) {
@@ -31,7 +31,7 @@ export function checkSendOrder(history: KeyHistory, findings: Findings): void {
  * Returns the acknowledged offset of a send, or else the offset at which it was read. Returns undefined if neither
  * is known.
  */
-function placeOf(history: KeyHistory, send: Send): number | undefined {
+function offsetOf(history: KeyHistory, send: Send): number | undefined {
   const acknowledgedAt = send.outcome === 'ok' ? send.offset : undefined;
   return acknowledgedAt ?? history.readOf.get(send.value)?.offset;
 }

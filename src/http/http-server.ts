@@ -37,9 +37,9 @@ const SILENT_STALLS_MAX = 2;
 /** Keep-alive timeout between requests. It is longer than a typical scrape interval. */
 const IDLE_MS_MAX = 75_000;
 /** Maximum time that a `Site` may take to produce a response. */
-const WORK_MS_MAX = 90_000;
+const SITE_RESPONSE_MS_MAX = 90_000;
 
-export interface Answer {
+export interface HttpResponse {
   readonly status: number;
   /** Content type. Defaults to plain text. */
   readonly type?: string;
@@ -65,10 +65,10 @@ export interface Route {
    * Whether the route is available without authentication. Otherwise a TLS listener serves it only to authenticated
    * users.
    */
-  readonly isOpen?: boolean;
+  readonly isPublic?: boolean;
   /** Returns whether the caller may access the route, or undefined if authorization is disabled. */
   readonly allows?: (caller: HttpCaller) => boolean | undefined;
-  readonly answer: () => Answer;
+  readonly reply: () => HttpResponse;
 }
 
 /** Routes, keyed by URL path. */
@@ -89,11 +89,11 @@ export interface HttpRequest {
 /** Handler for requests of any method to a set of paths. A site performs its own access control. */
 export interface Site {
   covers(path: string): boolean;
-  answer(request: HttpRequest): Promise<Answer>;
+  reply(request: HttpRequest): Promise<HttpResponse>;
 }
 
 export interface HttpServerOptions {
-  readonly onDefect: (error: unknown) => void;
+  readonly onInternalError: (error: unknown) => void;
   /** TLS configuration. If undefined, the server uses plain HTTP. */
   readonly tls?: Tls | undefined;
   /** Maximum number of open connections. Defaults to `CONNECTIONS_MAX`. */
@@ -103,18 +103,20 @@ export interface HttpServerOptions {
 
 export class HttpServer {
   readonly #server: Server;
-  readonly #onDefect: HttpServerOptions['onDefect'];
+  readonly #onInternalError: HttpServerOptions['onInternalError'];
   readonly #stallMsMax: number;
   #routes: Routes;
   #site: Site | undefined;
   #connections = 0;
 
   constructor(routes: Routes, options: HttpServerOptions) {
-    const { onDefect, tls, connectionsMax = CONNECTIONS_MAX, stallMsMax = STALL_MS_MAX } = options;
+    const { onInternalError, tls, connectionsMax = CONNECTIONS_MAX, stallMsMax = STALL_MS_MAX } = options;
     this.#routes = routes;
-    this.#onDefect = onDefect;
+    this.#onInternalError = onInternalError;
     this.#stallMsMax = stallMsMax;
-    const server = makeServer(tls, stallMsMax, (request, response) => this.#answer(request, response));
+    const server = createNodeServer(tls, stallMsMax, (request, response) =>
+      this.#handleRequest(request, response),
+    );
     server.maxConnections = connectionsMax;
     server.timeout = stallMsMax * SILENT_STALLS_MAX;
     server.on('drop', () => server.closeIdleConnections());
@@ -150,38 +152,38 @@ export class HttpServer {
     });
   }
 
-  #answer(request: IncomingMessage, response: ServerResponse): void {
+  #handleRequest(request: IncomingMessage, response: ServerResponse): void {
     request.socket.setTimeout(this.#stallMsMax);
     const site = this.#site?.covers(pathOf(request)) === true ? this.#site : undefined;
     const sent =
       site === undefined
-        ? send(request, response, this.#answerTo(request))
-        : this.#answerOf(site, request, response);
+        ? send(request, response, this.#routeResponse(request))
+        : this.#serveSite(site, request, response);
     // The client has disconnected or has stopped reading.
     sent.catch(() => response.destroy());
   }
 
-  async #answerOf(site: Site, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const gone = new AbortController();
-    response.once('close', () => gone.abort());
-    request.socket.setTimeout(WORK_MS_MAX);
-    const answer = await site.answer(requestOf(request, gone.signal)).catch((error: unknown) => {
-      if (gone.signal.aborted) throw error;
-      return this.#defect(error);
+  async #serveSite(site: Site, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const disconnected = new AbortController();
+    response.once('close', () => disconnected.abort());
+    request.socket.setTimeout(SITE_RESPONSE_MS_MAX);
+    const reply = await site.reply(requestOf(request, disconnected.signal)).catch((error: unknown) => {
+      if (disconnected.signal.aborted) throw error;
+      return this.#internalErrorResponse(error);
     });
     request.socket.setTimeout(this.#stallMsMax);
-    await send(request, response, answer);
+    await send(request, response, reply);
   }
 
-  #defect(error: unknown): Answer {
-    this.#onDefect(error);
+  #internalErrorResponse(error: unknown): HttpResponse {
+    this.#onInternalError(error);
     return {
       status: 500,
       body: 'the broker encountered an internal error; see the broker log for details\n',
     };
   }
 
-  #answerTo(request: IncomingMessage): Answer {
+  #routeResponse(request: IncomingMessage): HttpResponse {
     const { method, headers, socket } = request;
     if (method !== 'GET' && method !== 'HEAD') {
       return { status: 405, body: 'method not allowed; use GET or HEAD\n' };
@@ -199,14 +201,14 @@ export class HttpServer {
     }
     const caller = callerOf(socket, headers.authorization);
     const isKnown = !caller.hasTls || caller.user !== undefined;
-    if (!(route.isOpen ?? route.allows?.(caller) ?? isKnown)) {
+    if (!(route.isPublic ?? route.allows?.(caller) ?? isKnown)) {
       const body = 'access denied; provide the client certificate or token of an authorized user\n';
       return { status: 403, body };
     }
     try {
-      return route.answer();
+      return route.reply();
     } catch (error) {
-      return this.#defect(error);
+      return this.#internalErrorResponse(error);
     }
   }
 }
@@ -215,8 +217,8 @@ function pathOf({ url = '' }: IncomingMessage): string {
   return url.split('?', 1)[0] ?? '';
 }
 
-async function send(request: IncomingMessage, response: ServerResponse, answer: Answer): Promise<void> {
-  const { status, type = 'text/plain; charset=utf-8', headers, body } = answer;
+async function send(request: IncomingMessage, response: ServerResponse, reply: HttpResponse): Promise<void> {
+  const { status, type = 'text/plain; charset=utf-8', headers, body } = reply;
   const bytes = typeof body === 'string' ? Buffer.from(body) : body;
   response.writeHead(status, {
     'content-type': type,
@@ -269,18 +271,18 @@ function callerOf(socket: Socket, authorization: string | undefined): HttpCaller
   };
 }
 
-function makeServer(tls: Tls | undefined, stallMsMax: number, answer: RequestListener): Server {
-  const bounds = {
+function createNodeServer(tls: Tls | undefined, stallMsMax: number, reply: RequestListener): Server {
+  const limits = {
     maxHeaderSize: HEADER_BYTES_MAX,
     headersTimeout: stallMsMax,
     requestTimeout: stallMsMax,
     connectionsCheckingInterval: stallMsMax / 5,
     keepAliveTimeout: IDLE_MS_MAX,
   };
-  if (tls === undefined) return createServer(bounds, answer);
+  if (tls === undefined) return createServer(limits, reply);
   return tls.server(
     'clients',
-    (options) => createHttpsServer({ ...bounds, ...options }, answer),
+    (options) => createHttpsServer({ ...limits, ...options }, reply),
     (socket) => socket.destroy(),
   );
 }

@@ -1,20 +1,20 @@
 /** The HTTP endpoints of a broker: the liveness probe, the readiness probe and the metrics. */
 
-import type { Census } from '../broker/census.js';
+import type { PartitionStatsCollector } from '../broker/partition-stats.js';
 import type { Registry } from '../metrics/registry.js';
 import type { Route, Routes } from './http-server.js';
 
 const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
 /** Liveness probe. It always succeeds, because restarting the broker does not fix a lost quorum or a full disk. */
-const livez: Route = { isOpen: true, answer: () => ({ status: 200, body: 'ok\n' }) };
+const livez: Route = { isPublic: true, reply: () => ({ status: 200, body: 'ok\n' }) };
 
 /** Routes that are served while the broker recovers its data directory, which has no time limit. */
 export const STARTING_ROUTES: Routes = {
   '/livez': livez,
   '/readyz': {
-    isOpen: true,
-    answer: () => ({ status: 503, body: 'STARTING: the broker is loading its data directory\n' }),
+    isPublic: true,
+    reply: () => ({ status: 503, body: 'STARTING: the broker is loading its data directory\n' }),
   },
 };
 
@@ -24,15 +24,15 @@ export const STARTING_ROUTES: Routes = {
  * @param mayMonitor - Authorization check for `/metrics`. See `Route.allows`.
  */
 export function brokerRoutes(
-  census: Pick<Census, 'unreadyCauses'>,
+  census: Pick<PartitionStatsCollector, 'unreadyCauses'>,
   registry: Registry,
   mayMonitor: NonNullable<Route['allows']>,
 ): Routes {
   return {
     '/livez': livez,
     '/readyz': {
-      isOpen: true,
-      answer: () => {
+      isPublic: true,
+      reply: () => {
         const causes = census.unreadyCauses;
         if (causes.length === 0) return { status: 200, body: 'ok\n' };
         return { status: 503, body: causes.map(({ reason, message }) => `${reason}: ${message}\n`).join('') };
@@ -40,7 +40,7 @@ export function brokerRoutes(
     },
     '/metrics': {
       allows: mayMonitor,
-      answer: () => ({ status: 200, type: METRICS_TYPE, body: registry.text() }),
+      reply: () => ({ status: 200, type: METRICS_TYPE, body: registry.text() }),
     },
   };
 }

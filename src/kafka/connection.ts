@@ -8,16 +8,16 @@ import { TLSSocket } from 'node:tls';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { userOfSocket } from '../security/identity.js';
 import type { Service } from '../service/service.js';
-import { lendChunks } from '../net/socket-reads.js';
+import { readWithSharedBuffer } from '../net/socket-reads.js';
 import { METADATA, PRODUCE } from './protocol/apis.js';
 import { ConnectionWrites } from './net/connection-writes.js';
 import { FrameReader } from './net/frame-reader.js';
 import type { ClientConnection, RequestContext } from './handlers/handler.js';
-import { framed, messageOf, readBareToken, readRequest, type Request } from './message.js';
+import { encodeResponse, decodeRequestBody, readRawSaslToken, readRequest, type Request } from './message.js';
 import { MalformedMessageError } from './protocol/wire.js';
 
 /** Maximum number of in-flight requests per connection. The broker stops reading from the socket at this limit. */
-const UNANSWERED_MAX = 1_000;
+const IN_FLIGHT_REQUESTS_MAX = 1_000;
 
 const LOOPBACK = /^(::ffff:)?127\.|^::1$/;
 
@@ -25,17 +25,17 @@ const LOOPBACK = /^(::ffff:)?127\.|^::1$/;
  * API keys of the in-flight requests that do not block a subsequent Produce request. Metadata is included because
  * it can wait for a leader election.
  */
-const BEFORE_WRITES: ReadonlySet<number> = new Set([PRODUCE.key, METADATA.key]);
+const NON_BLOCKING_API_KEYS: ReadonlySet<number> = new Set([PRODUCE.key, METADATA.key]);
 
 export interface ConnectionEvents {
   /** Called after each socket read with the number of buffered request bytes that have not been processed yet. */
-  onHeld(bytes: number): void;
+  onBuffered(bytes: number): void;
   onClosed(): void;
   /** Called with an internal error, that is, an error that the client did not cause. */
-  onDefect(error: unknown): void;
+  onInternalError(error: unknown): void;
 }
 
-interface Answer {
+interface PendingResponse {
   readonly key: number;
   isReady: boolean;
   pieces: readonly Uint8Array[];
@@ -49,14 +49,14 @@ export class Connection {
   readonly #client: ClientConnection;
   readonly #closed = new AbortController();
   /** Responses that have not been sent yet, in request order. */
-  readonly #answers: Answer[] = [];
+  readonly #responses: PendingResponse[] = [];
   /** Aborted to end the long poll of the current request early. */
-  #hurry = new AbortController();
+  #interrupt = new AbortController();
   #isPausedByWrites = false;
   #isEnding = false;
   #unreadBytes = 0;
   /** Time at which the client last sent or read data, from `performance.now()`. */
-  activeMs = performance.now();
+  lastActiveMs = performance.now();
 
   constructor(socket: Socket, service: Service, events: ConnectionEvents) {
     this.#socket = socket;
@@ -82,7 +82,7 @@ export class Connection {
       service,
       caller,
       login: undefined,
-      sendsBareTokens: false,
+      sendsRawSaslTokens: false,
       isPrivate: socket instanceof TLSSocket || LOOPBACK.test(socket.remoteAddress ?? ''),
       writes,
       software: { name: '', version: '' },
@@ -95,29 +95,29 @@ export class Connection {
     };
     this.#client = client;
     socket.setNoDelay(true);
-    lendChunks(socket, (chunk) => this.#take(chunk));
+    readWithSharedBuffer(socket, (chunk) => this.#onData(chunk));
     socket.on('drain', () => {
-      this.activeMs = performance.now();
+      this.lastActiveMs = performance.now();
       writes.pace();
-      this.#next();
+      this.#processRequests();
     });
     // Socket errors need no handling because a 'close' event always follows.
     socket.on('error', () => undefined);
     socket.once('close', () => {
       this.#closed.abort();
-      this.#hurry.abort();
+      this.#interrupt.abort();
       writes.lost();
       events.onClosed();
     });
   }
 
   get isIdle(): boolean {
-    return this.#answers.length === 0 && this.#frames.heldBytes === 0;
+    return this.#responses.length === 0 && this.#frames.bufferedBytes === 0;
   }
 
   /** Whether a request has been partially received and no response is pending. */
-  get isHalfSent(): boolean {
-    return this.#answers.length === 0 && this.#frames.heldBytes > 0;
+  get hasPartialRequest(): boolean {
+    return this.#responses.length === 0 && this.#frames.bufferedBytes > 0;
   }
 
   /**
@@ -126,7 +126,7 @@ export class Connection {
    */
   unreadBytes(nowMs: number): number {
     const { writableLength } = this.#socket;
-    if (writableLength !== this.#unreadBytes) this.activeMs = nowMs;
+    if (writableLength !== this.#unreadBytes) this.lastActiveMs = nowMs;
     this.#unreadBytes = writableLength;
     return writableLength;
   }
@@ -134,99 +134,100 @@ export class Connection {
   /** Stops accepting requests and closes the connection after all pending responses have been sent. */
   end(): void {
     this.#isEnding = true;
-    if (this.#answers.length === 0) this.#socket.end();
+    if (this.#responses.length === 0) this.#socket.end();
   }
 
   destroy(): void {
     this.#socket.destroy();
   }
 
-  #take(chunk: Buffer): void {
-    this.activeMs = performance.now();
+  #onData(chunk: Buffer): void {
+    this.lastActiveMs = performance.now();
     try {
       this.#frames.take(chunk);
     } catch (error) {
-      this.#refuse(error);
+      this.#closeOnError(error);
       return;
     }
-    this.#next();
-    this.#events.onHeld(this.#frames.heldBytes);
+    this.#processRequests();
+    this.#events.onBuffered(this.#frames.bufferedBytes);
   }
 
   #pauseForWrites(isPaused: boolean): void {
     this.#isPausedByWrites = isPaused;
-    if (!isPaused) this.#next();
+    if (!isPaused) this.#processRequests();
   }
 
   /**
    * Starts as many buffered requests as possible. Pauses the socket while a complete request is waiting to start.
    */
-  #next(): void {
+  #processRequests(): void {
     if (this.#isEnding || this.#socket.destroyed) return;
     try {
       for (let frame = this.#frames.first; frame !== undefined; frame = this.#frames.first) {
-        const request = this.#client.sendsBareTokens ? readBareToken(frame) : readRequest(frame);
-        if (!this.#hasRoomFor(request)) {
+        const request = this.#client.sendsRawSaslTokens ? readRawSaslToken(frame) : readRequest(frame);
+        if (!this.#canStart(request)) {
           this.#socket.pause();
           return;
         }
         this.#frames.shift();
-        this.#work(request);
+        this.#handle(request);
       }
     } catch (error) {
-      this.#refuse(error);
+      this.#closeOnError(error);
       return;
     }
     this.#socket.resume();
   }
 
   /** Closes the connection without a response, as Kafka does for a malformed or unsupported request. */
-  #refuse(error: unknown): void {
-    if (!(error instanceof MalformedMessageError)) this.#events.onDefect(error);
+  #closeOnError(error: unknown): void {
+    if (!(error instanceof MalformedMessageError)) this.#events.onInternalError(error);
     this.destroy();
   }
 
-  #hasRoomFor({ served: { api } }: Request): boolean {
+  #canStart({ handler: { api } }: Request): boolean {
     if (this.#isPausedByWrites || this.#socket.writableNeedDrain) return false;
-    const last = this.#answers.at(-1);
+    const last = this.#responses.at(-1);
     if (last === undefined) return true;
-    if (api.key === PRODUCE.key && BEFORE_WRITES.has(last.key)) return this.#answers.length < UNANSWERED_MAX;
+    if (api.key === PRODUCE.key && NON_BLOCKING_API_KEYS.has(last.key))
+      return this.#responses.length < IN_FLIGHT_REQUESTS_MAX;
     // Only a request for a different API interrupts a long poll. Otherwise, pipelined Fetch requests would
     // interrupt each other indefinitely.
-    if (api.key !== last.key) this.#hurry.abort();
+    if (api.key !== last.key) this.#interrupt.abort();
     return false;
   }
 
-  #work(request: Request): void {
-    const { api, handle } = request.served;
-    const answer: Answer = { key: api.key, isReady: false, pieces: [], delivered: undefined };
-    this.#answers.push(answer);
-    if (api.key !== PRODUCE.key && this.#hurry.signal.aborted) this.#hurry = new AbortController();
+  #handle(request: Request): void {
+    const { api, handle } = request.handler;
+    const pending: PendingResponse = { key: api.key, isReady: false, pieces: [], delivered: undefined };
+    this.#responses.push(pending);
+    if (api.key !== PRODUCE.key && this.#interrupt.signal.aborted) this.#interrupt = new AbortController();
     const { service, caller } = this.#client;
     const connection = this.#client;
-    const message = messageOf(request);
+    const message = decodeRequestBody(request);
     const context: RequestContext = {
       connection,
       service,
       caller,
-      version: request.asked,
+      version: request.requestedVersion,
       clientId: request.clientId,
       onDelivered: (listener: () => void) => {
-        answer.delivered = listener;
+        pending.delivered = listener;
       },
       signal: this.#closed.signal,
-      hurried: this.#hurry.signal,
+      interrupted: this.#interrupt.signal,
     };
     void (async () => {
       try {
         const response = await handle(message, context);
-        if (response !== undefined) answer.pieces = framed(request, response);
-        answer.isReady = true;
+        if (response !== undefined) pending.pieces = encodeResponse(request, response);
+        pending.isReady = true;
         this.#send();
       } catch (error) {
         // UNAUTHENTICATED is not an internal error: the connection's credentials were revoked during the request.
-        const isOver = error instanceof BellwetherError && error.reason === 'UNAUTHENTICATED';
-        if (!isOver) this.#events.onDefect(error);
+        const isRevoked = error instanceof BellwetherError && error.reason === 'UNAUTHENTICATED';
+        if (!isRevoked) this.#events.onInternalError(error);
         this.destroy();
       }
     })();
@@ -234,8 +235,8 @@ export class Connection {
 
   #send(): void {
     this.#socket.cork();
-    for (let first = this.#answers[0]; first?.isReady === true; first = this.#answers[0]) {
-      this.#answers.shift();
+    for (let first = this.#responses[0]; first?.isReady === true; first = this.#responses[0]) {
+      this.#responses.shift();
       const { pieces, delivered } = first;
       pieces.forEach((piece, nth) =>
         this.#socket.write(piece, nth === pieces.length - 1 ? delivered : undefined),
@@ -243,6 +244,6 @@ export class Connection {
     }
     this.#socket.uncork();
     if (this.#isEnding) this.end();
-    else this.#next();
+    else this.#processRequests();
   }
 }

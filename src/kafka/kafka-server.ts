@@ -16,7 +16,7 @@ const CONNECTIONS_MAX = 10_000;
 /** Time after which an idle connection is closed. Matches Kafka's default `connections.max.idle.ms`. */
 const IDLE_MS_MAX = 600_000;
 /** Interval between checks for idle and stalled connections. */
-const LOOK_MS = 1_000;
+const CHECK_INTERVAL_MS = 1_000;
 
 export class KafkaServer {
   readonly #server: Server;
@@ -24,15 +24,15 @@ export class KafkaServer {
   /**
    * Buffered request bytes by connection, ordered by how long each connection has been buffering, longest first.
    */
-  readonly #held = new Map<Connection, number>();
-  #heldBytes = 0;
-  readonly #early: Socket[] = [];
+  readonly #buffered = new Map<Connection, number>();
+  #bufferedBytes = 0;
+  readonly #pendingSockets: Socket[] = [];
   #service: Service | undefined;
   #timer: NodeJS.Timeout | undefined;
-  readonly #onDefect: (error: unknown) => void;
+  readonly #onInternalError: (error: unknown) => void;
 
-  constructor(onDefect: (error: unknown) => void, tls?: Tls) {
-    this.#onDefect = onDefect;
+  constructor(onInternalError: (error: unknown) => void, tls?: Tls) {
+    this.#onInternalError = onInternalError;
     const connect = (socket: Socket): void => this.#connect(socket);
     this.#server =
       tls?.server('clients', (options) => createTlsServer(options, connect), connect) ??
@@ -61,8 +61,8 @@ export class KafkaServer {
    */
   serve(service: Service): void {
     this.#service = service;
-    for (const socket of this.#early.splice(0)) if (!socket.destroyed) this.#connect(socket);
-    this.#timer = setInterval(() => this.#look(performance.now()), LOOK_MS).unref();
+    for (const socket of this.#pendingSockets.splice(0)) if (!socket.destroyed) this.#connect(socket);
+    this.#timer = setInterval(() => this.#checkConnections(performance.now()), CHECK_INTERVAL_MS).unref();
   }
 
   /** Stops accepting connections and requests. In-flight requests have `graceMs` to complete. */
@@ -71,7 +71,7 @@ export class KafkaServer {
     const closed = new Promise<void>((resolve) => {
       this.#server.close(() => resolve());
     });
-    for (const socket of this.#early) socket.destroy();
+    for (const socket of this.#pendingSockets) socket.destroy();
     for (const connection of this.#connections) connection.end();
     const timer = setTimeout(() => {
       for (const connection of this.#connections) connection.destroy();
@@ -82,38 +82,38 @@ export class KafkaServer {
 
   #connect(socket: Socket): void {
     if (this.#service === undefined) {
-      this.#early.push(socket);
+      this.#pendingSockets.push(socket);
       socket.on('error', () => undefined);
       return;
     }
     const connection = new Connection(socket, this.#service, {
-      onHeld: (bytes) => this.#hold(connection, bytes),
+      onBuffered: (bytes) => this.#setBuffered(connection, bytes),
       onClosed: () => {
-        this.#hold(connection, 0);
+        this.#setBuffered(connection, 0);
         this.#connections.delete(connection);
       },
-      onDefect: this.#onDefect,
+      onInternalError: this.#onInternalError,
     });
     this.#connections.add(connection);
   }
 
-  #hold(connection: Connection, bytes: number): void {
-    this.#heldBytes += bytes - (this.#held.get(connection) ?? 0);
-    if (bytes === 0) this.#held.delete(connection);
-    else this.#held.set(connection, bytes);
-    if (this.#heldBytes <= LIMITS.halfSentBytesMax) return;
-    const [first] = this.#held.keys();
+  #setBuffered(connection: Connection, bytes: number): void {
+    this.#bufferedBytes += bytes - (this.#buffered.get(connection) ?? 0);
+    if (bytes === 0) this.#buffered.delete(connection);
+    else this.#buffered.set(connection, bytes);
+    if (this.#bufferedBytes <= LIMITS.partialRequestBytesMax) return;
+    const [first] = this.#buffered.keys();
     first?.destroy();
   }
 
-  #look(nowMs: number): void {
+  #checkConnections(nowMs: number): void {
     const unread = new Map<Connection, number>();
     for (const connection of this.#connections) {
       const bytes = connection.unreadBytes(nowMs);
-      const quietMs = nowMs - connection.activeMs;
-      if (bytes > 0 && quietMs >= LIMITS.unreadStallMsMax) unread.set(connection, bytes);
-      const isStalled = connection.isHalfSent && quietMs >= LIMITS.halfSentStallMsMax;
-      if (isStalled || (connection.isIdle && quietMs >= IDLE_MS_MAX)) connection.destroy();
+      const inactiveMs = nowMs - connection.lastActiveMs;
+      if (bytes > 0 && inactiveMs >= LIMITS.unreadStallMsMax) unread.set(connection, bytes);
+      const isStalled = connection.hasPartialRequest && inactiveMs >= LIMITS.partialRequestStallMsMax;
+      if (isStalled || (connection.isIdle && inactiveMs >= IDLE_MS_MAX)) connection.destroy();
     }
     let total = [...unread.values()].reduce((sum, bytes) => sum + bytes, 0);
     for (const [connection, bytes] of unread) {

@@ -3,16 +3,16 @@
 import { API_VERSIONS } from './protocol/apis.js';
 import { invariant } from '../base/invariant.js';
 import { KAFKA_ERROR } from './protocol/error-codes.js';
-import type { Served } from './handlers/handler.js';
-import { SASL_AUTHENTICATE } from './protocol/login-apis.js';
+import type { ApiHandler } from './handlers/handler.js';
+import { SASL_AUTHENTICATE } from './protocol/sasl-apis.js';
 import { codecOf, type Shape, type ValueOf } from './protocol/schema.js';
-import { SERVED } from './served.js';
+import { API_HANDLERS } from './api-handlers.js';
 import { MalformedMessageError, WireReader, WireWriter } from './protocol/wire.js';
 
 export interface Request {
-  readonly served: Served;
+  readonly handler: ApiHandler;
   /** API version in the request header. */
-  readonly asked: number;
+  readonly requestedVersion: number;
   /** API version used for the response. */
   readonly version: number;
   readonly correlationId: number;
@@ -21,25 +21,25 @@ export interface Request {
   readonly isFlexible: boolean;
   readonly body: WireReader;
   /** Whether the frame is a raw SASL token. Neither the request nor its response has a header. */
-  readonly isBare?: true;
+  readonly isRawSaslToken?: true;
 }
 
 /** Wraps a raw SASL token (SaslHandshake v0) in a SaslAuthenticate request. */
-export function readBareToken(frame: Buffer): Request {
-  const served = SERVED.get(SASL_AUTHENTICATE.key);
-  invariant(served !== undefined, 'SaslAuthenticate must have a handler');
+export function readRawSaslToken(frame: Buffer): Request {
+  const handler = API_HANDLERS.get(SASL_AUTHENTICATE.key);
+  invariant(handler !== undefined, 'SaslAuthenticate must have a handler');
   const size = Buffer.alloc(4);
   size.writeInt32BE(frame.length);
   const body = new WireReader(Buffer.concat([size, frame]));
   return {
-    served,
-    asked: 0,
+    handler,
+    requestedVersion: 0,
     version: 0,
     correlationId: 0,
     clientId: '',
     isFlexible: false,
     body,
-    isBare: true,
+    isRawSaslToken: true,
   };
 }
 
@@ -51,18 +51,18 @@ export function readBareToken(frame: Buffer): Request {
 export function readRequest(frame: Buffer): Request {
   const reader = new WireReader(frame);
   const key = reader.int16();
-  const asked = reader.int16();
+  const requestedVersion = reader.int16();
   const correlationId = reader.int32();
-  const served = SERVED.get(key);
-  if (served === undefined) throw new MalformedMessageError(`unsupported API key ${String(key)}`);
-  const { versions, flexible } = served.api;
-  const isServed = asked >= versions[0] && asked <= versions[1];
+  const handler = API_HANDLERS.get(key);
+  if (handler === undefined) throw new MalformedMessageError(`unsupported API key ${String(key)}`);
+  const { versions, flexible } = handler.api;
+  const isSupported = requestedVersion >= versions[0] && requestedVersion <= versions[1];
   // A client cannot know the supported versions before its ApiVersions request. If it uses an unsupported version,
   // respond in version 0, which lists the supported ones.
-  if (!isServed && key === API_VERSIONS.key) {
+  if (!isSupported && key === API_VERSIONS.key) {
     return {
-      served,
-      asked,
+      handler,
+      requestedVersion,
       version: 0,
       correlationId,
       clientId: '',
@@ -70,17 +70,27 @@ export function readRequest(frame: Buffer): Request {
       body: new WireReader(Buffer.alloc(0)),
     };
   }
-  if (!isServed)
-    throw new MalformedMessageError(`unsupported version ${String(asked)} of API key ${String(key)}`);
-  const isFlexible = asked >= flexible;
+  if (!isSupported)
+    throw new MalformedMessageError(
+      `unsupported version ${String(requestedVersion)} of API key ${String(key)}`,
+    );
+  const isFlexible = requestedVersion >= flexible;
   const clientId = reader.take(Math.max(0, reader.int16())).toString();
   if (isFlexible) skipTags(reader);
-  return { served, asked, version: asked, correlationId, clientId, isFlexible, body: reader };
+  return {
+    handler,
+    requestedVersion,
+    version: requestedVersion,
+    correlationId,
+    clientId,
+    isFlexible,
+    body: reader,
+  };
 }
 
 function skipTags(reader: WireReader): void {
   const count = reader.uvarint();
-  reader.allowElements(count);
+  reader.reserveElements(count);
   for (let i = 0; i < count; i++) {
     reader.uvarint();
     reader.take(reader.uvarint());
@@ -92,21 +102,22 @@ function skipTags(reader: WireReader): void {
  *
  * @throws MalformedMessageError if the body is malformed
  */
-export function messageOf({ served, version, asked, body }: Request): ValueOf<Shape> {
-  return version === asked ? codecOf(served.api, version).request.read(body) : {};
+export function decodeRequestBody({ handler, version, requestedVersion, body }: Request): ValueOf<Shape> {
+  return version === requestedVersion ? codecOf(handler.api, version).request.read(body) : {};
 }
 
 /** Encodes a response frame as a list of buffers. */
-export function framed(request: Request, response: ValueOf<Shape>): readonly Uint8Array[] {
-  const { served, version, correlationId, isFlexible } = request;
-  if (request.isBare === true) return framedToken(response as ValueOf<typeof SASL_AUTHENTICATE.response>);
+export function encodeResponse(request: Request, response: ValueOf<Shape>): readonly Uint8Array[] {
+  const { handler, version, correlationId, isFlexible } = request;
+  if (request.isRawSaslToken === true)
+    return encodeRawSaslToken(response as ValueOf<typeof SASL_AUTHENTICATE.response>);
   const writer = new WireWriter();
   const size = writer.reserveInt32();
   writer.int32(correlationId);
   // The ApiVersions response header never has tagged fields, because the client must parse it before it knows which
   // versions are flexible.
-  if (isFlexible && served.api.key !== API_VERSIONS.key) writer.uvarint(0);
-  codecOf(served.api, version).response.write(writer, response);
+  if (isFlexible && handler.api.key !== API_VERSIONS.key) writer.uvarint(0);
+  codecOf(handler.api, version).response.write(writer, response);
   const pieces = writer.finish();
   size(writer.size - 4);
   return pieces;
@@ -115,7 +126,7 @@ export function framed(request: Request, response: ValueOf<Shape>): readonly Uin
 /**
  * Encodes a raw SASL token. A failed authentication has no response in this mode; the connection is closed instead.
  */
-function framedToken({
+function encodeRawSaslToken({
   errorCode,
   authBytes,
 }: ValueOf<typeof SASL_AUTHENTICATE.response>): readonly Uint8Array[] {

@@ -21,7 +21,7 @@ export class AppendTimes {
   #marks: readonly Mark[] = [];
 
   /** Records that the high watermark is `endOffset` at time `nowMs`. */
-  note(endOffset: Offset, nowMs: number): void {
+  record(endOffset: Offset, nowMs: number): void {
     if (endOffset <= (this.#marks.at(-1)?.endOffset ?? 0)) return;
     const marks = [...this.#marks, { endOffset, atMs: nowMs }];
     // Always retain the newest mark. If it were dropped, the next call would recreate it with a later time.

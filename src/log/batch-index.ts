@@ -30,10 +30,10 @@ export class BatchIndex {
   #endOffsets: number[] = [];
   /** Maximum timestamp of each batch in milliseconds. `#runningMaxTimestamps` holds the running maximum. */
   #maxTimestamps: number[] = [];
-  #youngest: number[] = [];
+  #runningMaxTimestamps: number[] = [];
   /** Cumulative size in bytes at the end of each batch, counted since the batch index was created. */
   #endBytes: number[] = [];
-  #forgottenBytes = 0;
+  #removedBytes = 0;
 
   constructor(baseOffset: Offset) {
     this.#baseOffset = baseOffset;
@@ -73,8 +73,8 @@ export class BatchIndex {
    * Largest record timestamp seen, including in batches removed from the start of the index, or -1 if there is
    * none.
    */
-  get youngestMs(): number {
-    return this.#youngest.at(-1) ?? -1;
+  get largestTimestampMs(): number {
+    return this.#runningMaxTimestamps.at(-1) ?? -1;
   }
 
   /** Returns the total size in bytes of the batches from position `nth` to the end. */
@@ -91,7 +91,7 @@ export class BatchIndex {
     this.#indexes.push(index);
     this.#endOffsets.push(endOffset);
     this.#maxTimestamps.push(maxTimestampMs);
-    this.#youngest.push(Math.max(maxTimestampMs, this.#youngest.at(-1) ?? -1));
+    this.#runningMaxTimestamps.push(Math.max(maxTimestampMs, this.#runningMaxTimestamps.at(-1) ?? -1));
   }
 
   /** Returns the first `count` batches. */
@@ -123,8 +123,8 @@ export class BatchIndex {
       if (isNext) firsts.push(nth);
       else lasts.pop();
       lasts.push(nth);
-      const sooner = isNext ? -1 : (maxTimestamps.pop() ?? -1);
-      maxTimestamps.push(Math.max(sooner, this.#maxTimestamps[nth] ?? -1));
+      const previousMax = isNext ? -1 : (maxTimestamps.pop() ?? -1);
+      maxTimestamps.push(Math.max(previousMax, this.#maxTimestamps[nth] ?? -1));
       before = segment;
     }
     const kept = (values: readonly number[], of: readonly number[]): number[] => [
@@ -133,7 +133,7 @@ export class BatchIndex {
     ];
     this.#indexes = kept(this.#indexes, firsts);
     this.#endOffsets = kept(this.#endOffsets, lasts);
-    this.#youngest = kept(this.#youngest, lasts);
+    this.#runningMaxTimestamps = kept(this.#runningMaxTimestamps, lasts);
     this.#endBytes = kept(this.#endBytes, lasts);
     this.#maxTimestamps = [...maxTimestamps, ...this.#maxTimestamps.slice(count)];
     return firsts.length;
@@ -149,18 +149,18 @@ export class BatchIndex {
     { maxTimestampMs, bytes }: Pick<BatchSpan, 'maxTimestampMs' | 'bytes'>,
   ): void {
     const last = to - 1;
-    const spared = this.#bytesOfFirst(to) - this.#bytesOfFirst(from) - bytes;
+    const savedBytes = this.#bytesOfFirst(to) - this.#bytesOfFirst(from) - bytes;
     const joined = (values: number[], value: number): number[] => [
       ...values.slice(0, from),
       value,
       ...values.slice(to),
     ];
     this.#endBytes = joined(this.#endBytes, this.#bytesOfFirst(to)).map((end, nth) =>
-      nth < from ? end : end - spared,
+      nth < from ? end : end - savedBytes,
     );
     this.#indexes = joined(this.#indexes, this.#indexes[from] ?? 0);
     this.#endOffsets = joined(this.#endOffsets, this.#endOffsets[last] ?? 0);
-    this.#youngest = joined(this.#youngest, this.#youngest[last] ?? -1);
+    this.#runningMaxTimestamps = joined(this.#runningMaxTimestamps, this.#runningMaxTimestamps[last] ?? -1);
     this.#maxTimestamps = joined(this.#maxTimestamps, maxTimestampMs);
   }
 
@@ -169,35 +169,35 @@ export class BatchIndex {
       this.#indexes.pop();
       this.#endOffsets.pop();
       this.#maxTimestamps.pop();
-      this.#youngest.pop();
+      this.#runningMaxTimestamps.pop();
       this.#endBytes.pop();
     }
   }
 
   /** Removes the first `count` batches from the index. */
-  forgetFirst(count: number): void {
+  removeFirst(count: number): void {
     this.#baseOffset = this.endOfFirst(count);
-    this.#forgottenBytes = this.#bytesOfFirst(count);
+    this.#removedBytes = this.#bytesOfFirst(count);
     this.#indexes.splice(0, count);
     this.#endOffsets.splice(0, count);
     this.#maxTimestamps.splice(0, count);
-    this.#youngest.splice(0, count);
+    this.#runningMaxTimestamps.splice(0, count);
     this.#endBytes.splice(0, count);
   }
 
   /** Returns the number of batches whose log index is at most `index`. Uses binary search. */
   countUpToIndex(index: LogIndex): number {
-    return firstFrom(0, this.count, (nth) => (this.#indexes[nth] ?? Infinity) > index);
+    return binarySearch(0, this.count, (nth) => (this.#indexes[nth] ?? Infinity) > index);
   }
 
   /** Returns the number of batches whose end offset is at most `offset`. Uses binary search. */
   countUpTo(offset: Offset): number {
-    return firstFrom(0, this.count, (nth) => (this.#endOffsets[nth] ?? Infinity) > offset);
+    return binarySearch(0, this.count, (nth) => (this.#endOffsets[nth] ?? Infinity) > offset);
   }
 
   /** Returns how many of the oldest batches can be deleted while retaining at least `bytes`. Uses binary search. */
   countBeyond(bytes: number): number {
-    return firstFrom(0, this.count, (nth) => this.bytesFrom(nth + 1) < bytes);
+    return binarySearch(0, this.count, (nth) => this.bytesFrom(nth + 1) < bytes);
   }
 
   /**
@@ -209,7 +209,11 @@ export class BatchIndex {
    */
   firstAtTime(from: number, timestampMs: number): number {
     const { count } = this;
-    let nth = firstFrom(from, count, (each) => (this.#youngest[each] ?? Infinity) >= timestampMs);
+    let nth = binarySearch(
+      from,
+      count,
+      (each) => (this.#runningMaxTimestamps[each] ?? Infinity) >= timestampMs,
+    );
     while (nth < count && (this.#maxTimestamps[nth] ?? -1) < timestampMs) nth += 1;
     return nth;
   }
@@ -222,15 +226,15 @@ export class BatchIndex {
   }
 
   #bytesOfFirst(count: number): number {
-    return this.#endBytes[count - 1] ?? this.#forgottenBytes;
+    return this.#endBytes[count - 1] ?? this.#removedBytes;
   }
 }
 
 /** Returns the first number in [low, high) that satisfies the monotonic predicate, or `high` if none does. */
-function firstFrom(low: number, high: number, holds: (nth: number) => boolean): number {
+function binarySearch(low: number, high: number, predicate: (nth: number) => boolean): number {
   while (low < high) {
     const middle = (low + high) >> 1;
-    if (holds(middle)) high = middle;
+    if (predicate(middle)) high = middle;
     else low = middle + 1;
   }
   return low;

@@ -36,7 +36,7 @@ export interface ConsumerGroupOffset {
 }
 
 /** Maximum size of offset metadata in UTF-8 bytes. Matches Kafka's default `offset.metadata.max.bytes`. */
-export const NOTE_BYTES_MAX = 4_096;
+export const OFFSET_METADATA_BYTES_MAX = 4_096;
 
 /** The consumer that sends an offset commit. */
 export interface Committer {
@@ -101,22 +101,26 @@ export function readGroupOffset(cursor: ByteCursor): ConsumerGroupOffset {
  * Returns the serialized size of the offset metadata. Layout: size (varint), then UTF-8 text. In versions that
  * support metadata, it follows the committed offset.
  */
-export function noteSize({ note = '' }: ConsumerGroupOffset): number {
+export function offsetMetadataSize({ note = '' }: ConsumerGroupOffset): number {
   const size = utf8Size(note);
   return varintSize(size) + size;
 }
 
-export function writeNote(bytes: Uint8Array, position: number, { note = '' }: ConsumerGroupOffset): number {
+export function writeOffsetMetadata(
+  bytes: Uint8Array,
+  position: number,
+  { note = '' }: ConsumerGroupOffset,
+): number {
   return writeUtf8(bytes, writeVarint(bytes, position, utf8Size(note)), note);
 }
 
-export function readNote(cursor: ByteCursor): Pick<ConsumerGroupOffset, 'note'> {
+export function readOffsetMetadata(cursor: ByteCursor): Pick<ConsumerGroupOffset, 'note'> {
   const note = decodeUtf8(cursor.take(readVarint(cursor)));
   return note === '' ? {} : { note };
 }
 
 /** The result of applying an offset commit. */
-export interface CommitSettlement {
+export interface OffsetCommitResult {
   readonly index: LogIndex;
   /** The stored generation that fenced the commit, or undefined if the commit took effect. */
   readonly fencedBy: number | undefined;

@@ -11,11 +11,11 @@ import {
   type Committer,
   type ConsumerGroupOffset,
   groupOffsetSize,
-  noteSize,
+  offsetMetadataSize,
   readGroupOffset,
-  readNote,
+  readOffsetMetadata,
   writeGroupOffset,
-  writeNote,
+  writeOffsetMetadata,
 } from './consumer-group-offset.js';
 
 /** Format version of a plain offset commit, stored in the first byte of the payload. */
@@ -23,7 +23,7 @@ export const OFFSET_COMMIT_VERSION = 2;
 /** Format version of an offset deletion, which has the same layout as a commit. Requires feature level 2. */
 export const OFFSET_DELETION_VERSION = 3;
 /** Format version of an offset commit followed by offset metadata. Requires feature level 2. */
-export const NOTED_COMMIT_VERSION = 4;
+export const OFFSET_COMMIT_WITH_METADATA_VERSION = 4;
 
 /** An offset commit, which states that a consumer group has processed all records below `offset`. */
 export interface OffsetCommit extends ConsumerGroupOffset, Committer {
@@ -41,11 +41,11 @@ export interface OffsetCommit extends ConsumerGroupOffset, Committer {
  */
 export function encodeOffsetCommit(commit: OffsetCommit): Uint8Array {
   const groupSize = utf8Size(commit.group);
-  const isNoted = commit.deletes !== true && commit.note !== undefined;
-  const offsetSize = groupOffsetSize(commit) + (isNoted ? noteSize(commit) : 0);
+  const hasMetadata = commit.deletes !== true && commit.note !== undefined;
+  const offsetSize = groupOffsetSize(commit) + (hasMetadata ? offsetMetadataSize(commit) : 0);
   const payload = new Uint8Array(2 + varintSize(groupSize) + groupSize + offsetSize);
-  payload[0] = isNoted
-    ? NOTED_COMMIT_VERSION
+  payload[0] = hasMetadata
+    ? OFFSET_COMMIT_WITH_METADATA_VERSION
     : commit.deletes === true
       ? OFFSET_DELETION_VERSION
       : OFFSET_COMMIT_VERSION;
@@ -53,7 +53,7 @@ export function encodeOffsetCommit(commit: OffsetCommit): Uint8Array {
   let position = writeVarint(payload, 2, groupSize);
   position = writeUtf8(payload, position, commit.group);
   position = writeGroupOffset(payload, position, commit);
-  if (isNoted) writeNote(payload, position, commit);
+  if (hasMetadata) writeOffsetMetadata(payload, position, commit);
   return payload;
 }
 
@@ -66,13 +66,13 @@ export function decodeOffsetCommit(payload: Uint8Array): OffsetCommit {
   try {
     const version = cursor.readByte();
     const deletes = version === OFFSET_DELETION_VERSION;
-    const isNoted = version === NOTED_COMMIT_VERSION;
-    const isKnown = deletes || isNoted || version === OFFSET_COMMIT_VERSION;
+    const hasMetadata = version === OFFSET_COMMIT_WITH_METADATA_VERSION;
+    const isKnown = deletes || hasMetadata || version === OFFSET_COMMIT_VERSION;
     invariant(isKnown, 'unknown offset commit version', { version });
     const claim = cursor.readByte();
     invariant(claim <= 1, 'the claim flag of an offset commit must be 0 or 1', { claim });
     const group = decodeUtf8(cursor.take(readVarint(cursor)));
-    const stored = { ...readGroupOffset(cursor), ...(isNoted && readNote(cursor)) };
+    const stored = { ...readGroupOffset(cursor), ...(hasMetadata && readOffsetMetadata(cursor)) };
     invariant(cursor.remainingBytes === 0, 'trailing bytes after the offset commit', {
       remainingBytes: cursor.remainingBytes,
     });

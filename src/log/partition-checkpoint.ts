@@ -5,7 +5,7 @@
 
 import { invariant } from '../base/invariant.js';
 import { asLogIndex, type LogIndex } from '../raft/types.js';
-import { type UnknownForm, unknownVersion } from '../raft/unknown-form.js';
+import { type UnsupportedFormat, checkFormatVersion } from '../raft/unsupported-format.js';
 import { ByteCursor } from '../records/byte-cursor.js';
 import { asOffset, type Offset } from '../records/offset.js';
 import {
@@ -73,8 +73,8 @@ export function encodePartitionCheckpoint(checkpoint: PartitionCheckpoint): Uint
  * Returns the unsupported format in a partition checkpoint or its embedded snapshot, or undefined if both are
  * supported.
  */
-export function unknownPartitionCheckpoint(data: Uint8Array): UnknownForm | undefined {
-  const unknown = unknownVersion('a partition checkpoint', data[0], VERSION);
+export function unknownPartitionCheckpoint(data: Uint8Array): UnsupportedFormat | undefined {
+  const unknown = checkFormatVersion('a partition checkpoint', data[0], VERSION);
   if (unknown !== undefined) return unknown;
   const cursor = new ByteCursor(data, 1);
   readVarlong(cursor);
@@ -107,11 +107,11 @@ export function decodePartitionCheckpoint(data: Uint8Array): PartitionCheckpoint
 }
 
 /** Returns the spans that remain after the entries up to `compactedIndex` are discarded, and their base offset. */
-export function spansBehind(
+export function spansAfter(
   { spans, baseOffset }: PartitionCheckpoint,
   compactedIndex: LogIndex,
 ): Pick<PartitionCheckpoint, 'spans' | 'baseOffset'> {
-  const behind = spans.filter((span) => span.index > compactedIndex);
-  const gone = spans[spans.length - behind.length - 1];
-  return { spans: behind, baseOffset: gone?.endOffset ?? baseOffset };
+  const remaining = spans.filter((span) => span.index > compactedIndex);
+  const lastDiscarded = spans[spans.length - remaining.length - 1];
+  return { spans: remaining, baseOffset: lastDiscarded?.endOffset ?? baseOffset };
 }

@@ -22,14 +22,14 @@ import { utf8Size } from '../records/utf8.js';
 import { AppendTimes } from './append-times.js';
 import { BatchIndex, type BatchSpan } from './batch-index.js';
 import { decodeDeleteRecords, type DeleteRecords } from './delete-records.js';
-import { type CommitSettlement, type ConsumerGroupOffset, isFenced } from './consumer-group-offset.js';
-import { countExpired, type KeptRecords } from './kept-records.js';
+import { type OffsetCommitResult, type ConsumerGroupOffset, isFenced } from './consumer-group-offset.js';
+import { countExpired, type RetentionLimits } from './retention-limits.js';
 import { decodeOffsetCommit, type OffsetCommit } from './offset-commit.js';
 import {
   decodePartitionCheckpoint,
   encodePartitionCheckpoint,
   type PartitionState,
-  spansBehind,
+  spansAfter,
 } from './partition-checkpoint.js';
 import {
   decodePartitionSnapshot,
@@ -43,7 +43,7 @@ import { ProducerState } from './producer-state.js';
  * whose records are all deleted can still receive offset commits, and a snapshot per commit would double its
  * writes.
  */
-const BARREN_ENTRIES_MAX = 1_024;
+const NON_RECORD_ENTRIES_MAX = 1_024;
 
 const GROUP_OFFSET_BYTES_MAX = 26;
 
@@ -114,12 +114,12 @@ export class PartitionLog {
   }
 
   /** Largest timestamp of any committed record, or -1 if there is none. */
-  get youngestMs(): number {
-    let youngestMs = -1;
+  get largestTimestampMs(): number {
+    let largestTimestampMs = -1;
     for (let nth = this.#deletedBatches(); nth < this.#committedBatches; nth++) {
-      youngestMs = Math.max(youngestMs, this.#batches.maxTimestampMs(nth));
+      largestTimestampMs = Math.max(largestTimestampMs, this.#batches.maxTimestampMs(nth));
     }
-    return youngestMs;
+    return largestTimestampMs;
   }
 
   /** Returns the number of committed records at or after `offset`, excluding deleted records. */
@@ -179,17 +179,17 @@ export class PartitionLog {
    * Records the current high watermark and time if the log contains timestamps in the future. Call this
    * periodically so that `expired` can apply time-based retention to those records.
    */
-  noteTime(nowMs: number): void {
-    if (this.#batches.youngestMs > nowMs) this.#appendTimes.note(this.#highWatermark, nowMs);
+  recordAppendTime(nowMs: number): void {
+    if (this.#batches.largestTimestampMs > nowMs) this.#appendTimes.record(this.#highWatermark, nowMs);
   }
 
   /**
    * Returns the offset below which the retention limits allow records to be deleted, or undefined if none have
    * expired.
    */
-  expired(kept: KeptRecords): Offset | undefined {
+  expired(limits: RetentionLimits): Offset | undefined {
     const deleted = this.#deletedBatches();
-    const expired = countExpired(this.#batches, kept, deleted, this.#committedBatches, this.#appendTimes);
+    const expired = countExpired(this.#batches, limits, deleted, this.#committedBatches, this.#appendTimes);
     return expired > deleted ? this.#batches.endOfFirst(expired) : undefined;
   }
 
@@ -238,7 +238,7 @@ export class PartitionLog {
    *
    * @param settled Called with the result of each offset commit that is applied or fenced.
    */
-  committedTo(index: LogIndex, settled?: (settlement: CommitSettlement) => void): boolean {
+  committedTo(index: LogIndex, settled?: (settlement: OffsetCommitResult) => void): boolean {
     const before = this.#highWatermark;
     let applied = 0;
     for (const pending of this.#pending) {
@@ -284,7 +284,7 @@ export class PartitionLog {
     const deleted = this.#deletedBatches();
     const next = this.#batches.indexOf(deleted) ?? Infinity;
     const to = Math.min(this.#committedIndex, next - 1);
-    const worthIt = deleted > 0 || to - this.#compactedIndex > BARREN_ENTRIES_MAX;
+    const worthIt = deleted > 0 || to - this.#compactedIndex > NON_RECORD_ENTRIES_MAX;
     return asLogIndex(worthIt ? to : 0);
   }
 
@@ -380,7 +380,7 @@ export class PartitionLog {
   resumed(data: Uint8Array): LogIndex {
     const checkpoint = decodePartitionCheckpoint(data);
     const { index, state } = checkpoint;
-    const { spans, baseOffset } = spansBehind(checkpoint, this.#compactedIndex);
+    const { spans, baseOffset } = spansAfter(checkpoint, this.#compactedIndex);
     if (index <= this.#compactedIndex || baseOffset !== this.#batches.baseOffset) return this.#compactedIndex;
     for (const span of spans) this.#batches.push(this.logEndOffset, span);
     this.#committedBatches = spans.length;
@@ -402,7 +402,7 @@ export class PartitionLog {
       gone,
       deleted,
     });
-    this.#batches.forgetFirst(gone);
+    this.#batches.removeFirst(gone);
     this.#committedBatches -= gone;
     if (index > this.#compactedIndex) this.#compactedIndex = index;
   }
@@ -426,7 +426,7 @@ export class PartitionLog {
     this.#highWatermark = this.#batches.endOfFirst(this.#committedBatches);
   }
 
-  #apply({ index, effect }: PendingEffect, settled?: (settlement: CommitSettlement) => void): void {
+  #apply({ index, effect }: PendingEffect, settled?: (settlement: OffsetCommitResult) => void): void {
     if ('group' in effect) {
       const { group, offset, generation, committedAtMs, note, deletes = false } = effect;
       const stored = this.#committedOffsets.get(group);

@@ -8,7 +8,7 @@
 
 import { invariant } from '../base/invariant.js';
 import { asLogIndex, type LogIndex } from '../raft/types.js';
-import { type UnknownForm, unknownVersion } from '../raft/unknown-form.js';
+import { type UnsupportedFormat, checkFormatVersion } from '../raft/unsupported-format.js';
 import { ByteCursor, MalformedBytesError } from '../records/byte-cursor.js';
 import { asOffset, type Offset } from '../records/offset.js';
 import { decodeUtf8, utf8Size, writeUtf8 } from '../records/utf8.js';
@@ -23,11 +23,11 @@ import {
 import {
   type ConsumerGroupOffset,
   groupOffsetSize,
-  noteSize,
+  offsetMetadataSize,
   readGroupOffset,
-  readNote,
+  readOffsetMetadata,
   writeGroupOffset,
-  writeNote,
+  writeOffsetMetadata,
 } from './consumer-group-offset.js';
 import { type Producers, producersSize, readProducers, writeProducers } from './producer-snapshot.js';
 
@@ -36,7 +36,7 @@ const VERSION = 2;
 /**
  * Format version that adds offset metadata after each committed offset. Written only if some group has metadata.
  */
-const NOTED_VERSION = 3;
+const VERSION_WITH_METADATA = 3;
 
 export interface PartitionSnapshot {
   /** Log index of the last entry whose effects are included in the snapshot. */
@@ -59,9 +59,9 @@ export interface PartitionSnapshot {
 export function encodePartitionSnapshot(snapshot: PartitionSnapshot): Uint8Array {
   const { appliedIndex, logStartOffset, baseOffset } = snapshot;
   const groups = [...snapshot.committedOffsets].sort(([a], [b]) => (a < b ? -1 : 1));
-  const isNoted = hasNotes(snapshot);
+  const hasMetadata = hasOffsetMetadata(snapshot);
   const bytes = new Uint8Array(sizeOf(snapshot));
-  bytes[0] = isNoted ? NOTED_VERSION : VERSION;
+  bytes[0] = hasMetadata ? VERSION_WITH_METADATA : VERSION;
   let position = writeVarlong(bytes, 1, appliedIndex);
   position = writeVarlong(bytes, position, logStartOffset);
   position = writeVarlong(bytes, position, baseOffset);
@@ -70,33 +70,39 @@ export function encodePartitionSnapshot(snapshot: PartitionSnapshot): Uint8Array
     position = writeVarint(bytes, position, utf8Size(group));
     position = writeUtf8(bytes, position, group);
     position = writeGroupOffset(bytes, position, offset);
-    if (isNoted) position = writeNote(bytes, position, offset);
+    if (hasMetadata) position = writeOffsetMetadata(bytes, position, offset);
   }
   position = writeProducers(bytes, position, snapshot.producers);
   invariant(position === bytes.length, 'a serialized snapshot must match its computed size');
   return bytes;
 }
 
-function hasNotes({ committedOffsets }: PartitionSnapshot): boolean {
+function hasOffsetMetadata({ committedOffsets }: PartitionSnapshot): boolean {
   for (const { note } of committedOffsets.values()) if (note !== undefined) return true;
   return false;
 }
 
 function sizeOf(snapshot: PartitionSnapshot): number {
   const { appliedIndex, logStartOffset, baseOffset, committedOffsets, producers } = snapshot;
-  const isNoted = hasNotes(snapshot);
+  const hasMetadata = hasOffsetMetadata(snapshot);
   let size = 1 + varlongSize(appliedIndex) + varlongSize(logStartOffset) + varlongSize(baseOffset);
   size += varintSize(committedOffsets.size) + producersSize(producers);
   for (const [group, offset] of committedOffsets) {
     const groupSize = utf8Size(group);
-    size += varintSize(groupSize) + groupSize + groupOffsetSize(offset) + (isNoted ? noteSize(offset) : 0);
+    size +=
+      varintSize(groupSize) +
+      groupSize +
+      groupOffsetSize(offset) +
+      (hasMetadata ? offsetMetadataSize(offset) : 0);
   }
   return size;
 }
 
 /** Returns the format version of a partition snapshot if this release does not support it, otherwise undefined. */
-export function unknownPartitionSnapshot(data: Uint8Array): UnknownForm | undefined {
-  return data[0] === VERSION ? undefined : unknownVersion('a partition snapshot', data[0], NOTED_VERSION);
+export function unknownPartitionSnapshot(data: Uint8Array): UnsupportedFormat | undefined {
+  return data[0] === VERSION
+    ? undefined
+    : checkFormatVersion('a partition snapshot', data[0], VERSION_WITH_METADATA);
 }
 
 /**
@@ -107,15 +113,18 @@ export function decodePartitionSnapshot(data: Uint8Array): PartitionSnapshot {
   const cursor = new ByteCursor(data);
   try {
     const version = cursor.readByte();
-    const isNoted = version === NOTED_VERSION;
-    invariant(isNoted || version === VERSION, 'unknown partition snapshot version', { version });
+    const hasMetadata = version === VERSION_WITH_METADATA;
+    invariant(hasMetadata || version === VERSION, 'unknown partition snapshot version', { version });
     const appliedIndex = asLogIndex(readVarlong(cursor));
     const logStartOffset = asOffset(readVarlong(cursor));
     const baseOffset = asOffset(readVarlong(cursor));
     const committedOffsets = new Map<string, ConsumerGroupOffset>();
     for (let left = readVarint(cursor); left > 0; left--) {
       const group = decodeUtf8(cursor.take(readVarint(cursor)));
-      committedOffsets.set(group, { ...readGroupOffset(cursor), ...(isNoted && readNote(cursor)) });
+      committedOffsets.set(group, {
+        ...readGroupOffset(cursor),
+        ...(hasMetadata && readOffsetMetadata(cursor)),
+      });
     }
     const producers = readProducers(cursor);
     invariant(cursor.remainingBytes === 0, 'trailing bytes after the partition snapshot', {

@@ -56,7 +56,7 @@ interface PendingBatch {
 }
 
 /** The result of validating a batch's producer epoch and sequence number. */
-export type SequenceVerdict =
+export type SequenceCheckResult =
   | { readonly kind: 'next' }
   /** The batch is already in the log. `index` is its log index if it is still uncommitted. */
   | { readonly kind: 'duplicate'; readonly batch: ProducerBatch; readonly index: LogIndex | undefined }
@@ -72,12 +72,12 @@ export type ProducerHeader = Pick<
 /**
  * The sequence number at which an unknown producer must start. Accepting a later batch first would skip this one.
  */
-interface Beginning {
+interface ExpectedStart {
   readonly epoch: number;
   readonly sequence: number;
 }
 
-const NEXT: SequenceVerdict = { kind: 'next' };
+const NEXT: SequenceCheckResult = { kind: 'next' };
 
 export class ProducerState {
   readonly #max: number;
@@ -91,7 +91,7 @@ export class ProducerState {
    * The first rejected batch of each unknown producer, oldest first. Only the leader uses this map, and it is not
    * part of the replicated state. It has the same size limit as the producer map.
    */
-  readonly #beginnings = new Map<number, Beginning>();
+  readonly #expectedStarts = new Map<number, ExpectedStart>();
 
   constructor(max = PRODUCERS_MAX) {
     this.#max = max;
@@ -106,10 +106,10 @@ export class ProducerState {
    * Validates the epoch and sequence number of a new batch against all batches in the log, including uncommitted
    * ones.
    */
-  check({ producerId, producerEpoch, baseSequence, recordCount }: ProducerHeader): SequenceVerdict {
+  check({ producerId, producerEpoch, baseSequence, recordCount }: ProducerHeader): SequenceCheckResult {
     const pending = this.#pendingOf.get(producerId) ?? [];
     const known = this.#windowOf(producerId, pending);
-    if (known === undefined) return this.#checkBeginning(producerId, producerEpoch, baseSequence);
+    if (known === undefined) return this.#checkFirstBatch(producerId, producerEpoch, baseSequence);
     if (producerEpoch < known.epoch) return { kind: 'fenced', epoch: known.epoch };
     if (producerEpoch > known.epoch) return baseSequence === 0 ? NEXT : { kind: 'outOfOrder', expected: 0 };
     const lastSequence = sequenceAfter(baseSequence, recordCount - 1);
@@ -128,25 +128,25 @@ export class ProducerState {
    * Records that a batch was rejected for any reason. If the producer is unknown, its later batches may already be
    * in flight, and they must not be accepted before this batch is retried.
    */
-  refused({ producerId, producerEpoch: epoch, baseSequence: sequence }: ProducerHeader): void {
+  rejected({ producerId, producerEpoch: epoch, baseSequence: sequence }: ProducerHeader): void {
     if (this.#producers.has(producerId) || this.#pendingOf.has(producerId)) return;
-    const isOfOldEpoch = epoch < (this.#beginnings.get(producerId)?.epoch ?? 0);
-    if (isOfOldEpoch || this.#checkBeginning(producerId, epoch, sequence) !== NEXT) return;
-    this.#beginnings.delete(producerId);
-    this.#beginnings.set(producerId, { epoch, sequence });
-    if (this.#beginnings.size > this.#max) forgetFirst(this.#beginnings);
+    const isOfOldEpoch = epoch < (this.#expectedStarts.get(producerId)?.epoch ?? 0);
+    if (isOfOldEpoch || this.#checkFirstBatch(producerId, epoch, sequence) !== NEXT) return;
+    this.#expectedStarts.delete(producerId);
+    this.#expectedStarts.set(producerId, { epoch, sequence });
+    if (this.#expectedStarts.size > this.#max) deleteOldest(this.#expectedStarts);
   }
 
   /**
    * Validates the first batch of an unknown or evicted producer. As in Kafka's VerificationStateEntry, the producer
    * can start at any sequence number that is not later than the lowest one it has already attempted.
    */
-  #checkBeginning(producerId: number, epoch: number, sequence: number): SequenceVerdict {
-    const beginning = this.#beginnings.get(producerId);
-    if (beginning?.epoch !== epoch) return NEXT;
-    const behind = (sequence - beginning.sequence + SEQUENCES) % SEQUENCES;
-    const isLater = behind > 0 && behind <= LATER_SEQUENCES_MAX;
-    return isLater ? { kind: 'outOfOrder', expected: beginning.sequence } : NEXT;
+  #checkFirstBatch(producerId: number, epoch: number, sequence: number): SequenceCheckResult {
+    const expectedStart = this.#expectedStarts.get(producerId);
+    if (expectedStart?.epoch !== epoch) return NEXT;
+    const distance = (sequence - expectedStart.sequence + SEQUENCES) % SEQUENCES;
+    const isLater = distance > 0 && distance <= LATER_SEQUENCES_MAX;
+    return isLater ? { kind: 'outOfOrder', expected: expectedStart.sequence } : NEXT;
   }
 
   /**
@@ -154,7 +154,7 @@ export class ProducerState {
    */
   appended(index: LogIndex, term: Term, baseOffset: Offset, header: ProducerHeader): void {
     const { producerId, producerEpoch, baseSequence, recordCount } = header;
-    if (this.#beginnings.size > 0) this.#beginnings.delete(producerId);
+    if (this.#expectedStarts.size > 0) this.#expectedStarts.delete(producerId);
     const lastSequence = sequenceAfter(baseSequence, recordCount - 1);
     const batch = { firstSequence: baseSequence, lastSequence, baseOffset, term };
     const pending = { producerId, index, window: { epoch: producerEpoch, batches: [batch] } };
@@ -167,7 +167,7 @@ export class ProducerState {
   truncatedFrom(index: LogIndex): void {
     while ((this.#pending.at(-1)?.index ?? -1) >= index) {
       const pending = this.#pending.pop();
-      if (pending !== undefined) this.#forgetPending(pending, -1);
+      if (pending !== undefined) this.#removePending(pending, -1);
     }
   }
 
@@ -176,7 +176,7 @@ export class ProducerState {
     let count = 0;
     for (const pending of this.#pending) {
       if (pending.index > index) break;
-      this.#forgetPending(pending, 0);
+      this.#removePending(pending, 0);
       this.#apply(pending);
       count += 1;
     }
@@ -191,18 +191,18 @@ export class ProducerState {
     if (producers !== undefined) this.#producers = new Map(producers);
     this.#pending = [];
     this.#pendingOf.clear();
-    this.#beginnings.clear();
+    this.#expectedStarts.clear();
   }
 
   #apply({ producerId, window }: PendingBatch): void {
     const known = this.#producers.get(producerId);
     this.#producers.delete(producerId);
-    this.#producers.set(producerId, followed(known, window));
-    if (this.#producers.size > this.#max) forgetFirst(this.#producers);
+    this.#producers.set(producerId, extendWindow(known, window));
+    if (this.#producers.size > this.#max) deleteOldest(this.#producers);
   }
 
   /** Removes a producer's first (0) or last (-1) pending batch, which must be `pending`. */
-  #forgetPending(pending: PendingBatch, at: 0 | -1): void {
+  #removePending(pending: PendingBatch, at: 0 | -1): void {
     const own = this.#pendingOf.get(pending.producerId) ?? [];
     invariant(own.at(at) === pending, 'the pending batches of a producer must be in log order', {
       producerId: pending.producerId,
@@ -216,12 +216,12 @@ export class ProducerState {
   /** Returns a producer's most recent batches, including uncommitted ones. */
   #windowOf(producerId: number, pending: readonly PendingBatch[]): ProducerWindow | undefined {
     let known = this.#producers.get(producerId);
-    for (const { window } of pending.slice(-PRODUCER_WINDOW_BATCHES)) known = followed(known, window);
+    for (const { window } of pending.slice(-PRODUCER_WINDOW_BATCHES)) known = extendWindow(known, window);
     return known;
   }
 }
 
-function forgetFirst(entries: Map<number, unknown>): void {
+function deleteOldest(entries: Map<number, unknown>): void {
   for (const first of entries.keys()) {
     entries.delete(first);
     return;
@@ -229,7 +229,7 @@ function forgetFirst(entries: Map<number, unknown>): void {
 }
 
 /** Returns a producer's window extended by one batch. A different epoch starts a new window. */
-function followed(known: ProducerWindow | undefined, next: ProducerWindow): ProducerWindow {
+function extendWindow(known: ProducerWindow | undefined, next: ProducerWindow): ProducerWindow {
   if (known?.epoch !== next.epoch) return next;
   return { epoch: known.epoch, batches: [...known.batches, ...next.batches].slice(-PRODUCER_WINDOW_BATCHES) };
 }

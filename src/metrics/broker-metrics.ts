@@ -6,7 +6,7 @@
  */
 
 import { LEADERSHIP_CAUSES, type LeadershipReport } from '../cluster/leadership-change.js';
-import { RIGHTS } from '../cluster/users.js';
+import { PERMISSIONS } from '../cluster/users.js';
 import { ERROR_TABLE } from '../errors/error-table.js';
 import { type Counter, type Histogram, type Labelled, Registry } from './registry.js';
 import { TopicTraffic } from './topic-traffic.js';
@@ -28,7 +28,7 @@ export class BrokerMetrics {
     'call_seconds',
     'Request latency, excluding produce requests and long-polling requests.',
   );
-  readonly refusals: Labelled<'reason', Counter> = this.registry.counters(
+  readonly requestErrors: Labelled<'reason', Counter> = this.registry.counters(
     'refusals_total',
     'Requests and writes that failed, by error reason.',
   );
@@ -40,7 +40,7 @@ export class BrokerMetrics {
     'login_failures_total',
     'Authentication attempts with an invalid or revoked token.',
   );
-  readonly defects: Counter = this.registry.counter(
+  readonly internalErrors: Counter = this.registry.counter(
     'defects_total',
     'Internal errors. The broker log contains the stack traces.',
   );
@@ -79,13 +79,13 @@ export class BrokerMetrics {
   /** Initializes the labelled series to zero, so that Prometheus sees the first event as an increase. */
   constructor() {
     for (const cause of LEADERSHIP_CAUSES) this.leadershipChanges.of({ cause });
-    for (const reason of Object.keys(ERROR_TABLE)) this.refusals.of({ reason });
-    for (const right of RIGHTS) this.denials.of({ right });
+    for (const reason of Object.keys(ERROR_TABLE)) this.requestErrors.of({ reason });
+    for (const right of PERMISSIONS) this.denials.of({ right });
     for (const phase of FAILOVER_PHASES) this.failoverPhases.of({ phase });
     for (const direction of ['sent', 'received']) this.snapshots.of({ direction });
   }
   /** Records that this broker became the leader of a Raft group. */
-  ledBy({ cause, detectUs, electUs, commitUs, blockedUs }: LeadershipReport): void {
+  recordLeaderChange({ cause, detectUs, electUs, commitUs, blockedUs }: LeadershipReport): void {
     this.leadershipChanges.of({ cause }).add();
     const phases = { detect: detectUs, elect: electUs, commit: commitUs, blocked: blockedUs };
     for (const phase of FAILOVER_PHASES) {

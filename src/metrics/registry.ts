@@ -76,12 +76,12 @@ export interface Sample {
 
 /** The series of one metric, keyed by label set. */
 export class Labelled<Label extends string, Metric> {
-  readonly #make: () => Metric;
+  readonly #create: () => Metric;
   /** Series keyed by their formatted labels. */
   readonly #series = new Map<string, Metric>();
 
   constructor(make: () => Metric) {
-    this.#make = make;
+    this.#create = make;
   }
 
   /** Returns the series with these labels, creating it if necessary. Always pass the labels in the same order. */
@@ -89,7 +89,7 @@ export class Labelled<Label extends string, Metric> {
     const text = labelText(labels);
     const known = this.#series.get(text);
     if (known !== undefined) return known;
-    const metric = this.#make();
+    const metric = this.#create();
     if (this.#series.size < SERIES_MAX) this.#series.set(text, metric);
     return metric;
   }
@@ -110,7 +110,7 @@ export class Registry {
 
   counter(name: string, help: string): Counter {
     const counter = new Counter();
-    this.kept('counter', name, help, () => counter.value);
+    this.collect('counter', name, help, () => counter.value);
     return counter;
   }
 
@@ -139,12 +139,12 @@ export class Registry {
   /**
    * Registers a metric whose value is read at scrape time. `read` must be cheap, because it blocks the event loop.
    */
-  kept(type: 'counter' | 'gauge', name: string, help: string, read: () => number | boolean): void {
+  collect(type: 'counter' | 'gauge', name: string, help: string, read: () => number | boolean): void {
     this.#add(type, name, help, (lines, full) => lines.push(line(full, '', Number(read()))));
   }
 
   /** Registers a labelled metric whose samples are read at scrape time. */
-  keptSeries(type: 'counter' | 'gauge', name: string, help: string, read: () => Iterable<Sample>): void {
+  collectSeries(type: 'counter' | 'gauge', name: string, help: string, read: () => Iterable<Sample>): void {
     this.#add(type, name, help, (lines, full) => {
       for (const { labels, value } of read()) lines.push(line(full, labelText(labels), value));
     });

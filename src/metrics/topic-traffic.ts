@@ -12,7 +12,7 @@ export const OWN_SERIES_MAX = 200;
 export const OTHERS = '_other';
 
 /** Decay factor applied at each ranking. With a ranking every two seconds, the half-life is about one minute. */
-const KEPT_A_RANKING = 0.98;
+const DECAY_PER_RANKING = 0.98;
 
 interface Totals {
   records: number;
@@ -22,7 +22,7 @@ interface Totals {
 
 interface Traffic extends Totals {
   /** Exponentially decayed sum of bytes produced and consumed. */
-  latelyBytes: number;
+  recentBytes: number;
   hasSeries: boolean;
 }
 
@@ -41,7 +41,7 @@ export class TopicTraffic {
       ['consume_bytes_total', 'Record batch bytes fetched by clients, by topic.', 'readBytes'],
     ] as const;
     for (const [name, help, total] of counters) {
-      registry.keptSeries('counter', name, help, () => this.#samples(total));
+      registry.collectSeries('counter', name, help, () => this.#samples(total));
     }
   }
 
@@ -50,26 +50,26 @@ export class TopicTraffic {
     return this.#topics.size - this.#withSeries;
   }
 
-  wrote(topic: string, records: number, bytes: number): void {
+  recordProduce(topic: string, records: number, bytes: number): void {
     const into = this.#count(topic, bytes);
     into.records += records;
     into.bytes += bytes;
   }
 
-  read(topic: string, bytes: number): void {
+  recordFetch(topic: string, bytes: number): void {
     this.#count(topic, bytes).readBytes += bytes;
   }
 
   #count(topic: string, bytes: number): Totals {
-    const traffic = this.#topics.get(topic) ?? this.#begin(topic);
-    traffic.latelyBytes += bytes;
+    const traffic = this.#topics.get(topic) ?? this.#addTopic(topic);
+    traffic.recentBytes += bytes;
     return traffic.hasSeries ? traffic : this.#others;
   }
 
-  #begin(topic: string): Traffic {
+  #addTopic(topic: string): Traffic {
     const hasSeries = this.#withSeries < OWN_SERIES_MAX;
     if (hasSeries) this.#withSeries += 1;
-    const traffic = { records: 0, bytes: 0, readBytes: 0, latelyBytes: 0, hasSeries };
+    const traffic = { records: 0, bytes: 0, readBytes: 0, recentBytes: 0, hasSeries };
     this.#topics.set(topic, traffic);
     return traffic;
   }
@@ -80,7 +80,7 @@ export class TopicTraffic {
     const byBytes = [...this.#topics.values()].sort((a, b) => weightOf(b) - weightOf(a));
     byBytes.forEach((traffic, place) => {
       traffic.hasSeries = place < OWN_SERIES_MAX;
-      traffic.latelyBytes *= KEPT_A_RANKING;
+      traffic.recentBytes *= DECAY_PER_RANKING;
     });
     this.#withSeries = Math.min(byBytes.length, OWN_SERIES_MAX);
   }
@@ -94,6 +94,6 @@ export class TopicTraffic {
 }
 
 /** Returns a topic's ranking weight. A topic keeps its series until another topic has twice its traffic. */
-function weightOf({ latelyBytes, hasSeries }: Traffic): number {
-  return hasSeries ? 2 * latelyBytes + 1 : latelyBytes;
+function weightOf({ recentBytes, hasSeries }: Traffic): number {
+  return hasSeries ? 2 * recentBytes + 1 : recentBytes;
 }

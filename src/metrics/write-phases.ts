@@ -5,7 +5,7 @@ import type { Histogram, Registry } from './registry.js';
 /** Latency at which a write is logged as slow. */
 export const SLOW_WRITE_MS = 200;
 /** Minimum interval between slow-write log lines. */
-export const SLOW_WRITE_PAUSE_MS = 10_000;
+export const SLOW_WRITE_LOG_INTERVAL_MS = 10_000;
 
 /**
  * Timestamps of one write on the broker's monotonic clock. A timestamp is undefined if the write did not reach that
@@ -54,8 +54,8 @@ type Acks = 'all' | 'leader' | 'none';
 export class WritePhases {
   readonly #total: Readonly<Record<Acks, Histogram>>;
   readonly #phases: Readonly<Record<keyof Phases, Histogram>>;
-  #toldMs = -Infinity;
-  #untold = 0;
+  #lastLoggedMs = -Infinity;
+  #suppressed = 0;
 
   constructor(registry: Registry) {
     const total = registry.histograms<'acks'>(
@@ -83,13 +83,13 @@ export class WritePhases {
     if (phases.replicated !== undefined) this.#phases.replicated.observe(phases.replicated);
     this.#phases.answered.observe(phases.answered);
     if (totalMs < SLOW_WRITE_MS) return undefined;
-    if (nowMs - this.#toldMs < SLOW_WRITE_PAUSE_MS) {
-      this.#untold += 1;
+    if (nowMs - this.#lastLoggedMs < SLOW_WRITE_LOG_INTERVAL_MS) {
+      this.#suppressed += 1;
       return undefined;
     }
-    const untold = this.#untold;
-    this.#toldMs = nowMs;
-    this.#untold = 0;
+    const untold = this.#suppressed;
+    this.#lastLoggedMs = nowMs;
+    this.#suppressed = 0;
     return {
       ms: Math.round(totalMs),
       held: Math.round(phases.held),

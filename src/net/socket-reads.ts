@@ -17,24 +17,29 @@ const shared = Buffer.allocUnsafeSlow(READ_BYTES_MAX);
  * Passes each chunk read from `socket` to `onChunk`, in order. A chunk is valid only during the callback, because
  * the next read overwrites it.
  */
-export function lendChunks(socket: Socket, take: (chunk: Buffer) => void): void {
-  socket.on('data', take);
+export function readWithSharedBuffer(socket: Socket, onChunk: (chunk: Buffer) => void): void {
+  socket.on('data', onChunk);
   const handle: unknown = Reflect.get(socket, '_handle');
   const [buffer, callback] = ['kBuffer', 'kBufferCb'].map((name) =>
     Object.getOwnPropertySymbols(socket).find(({ description }) => description === name),
   );
-  if (socket instanceof TLSSocket || !takesBuffer(handle) || buffer === undefined || callback === undefined)
+  if (
+    socket instanceof TLSSocket ||
+    !supportsUserBuffer(handle) ||
+    buffer === undefined ||
+    callback === undefined
+  )
     return;
   Reflect.set(socket, buffer, shared);
   Reflect.set(socket, callback, (sizeBytes: number) => {
     // Flush data that the socket has already buffered through "data" events first, to preserve order.
     while (socket.readableLength > 0 && socket.read() !== null);
-    take(shared.subarray(0, sizeBytes));
+    onChunk(shared.subarray(0, sizeBytes));
     return !socket.isPaused();
   });
   handle.useUserBuffer(shared);
 }
 
-function takesBuffer(handle: unknown): handle is { useUserBuffer(buffer: Buffer): void } {
+function supportsUserBuffer(handle: unknown): handle is { useUserBuffer(buffer: Buffer): void } {
   return typeof handle === 'object' && handle !== null && 'useUserBuffer' in handle;
 }

@@ -13,19 +13,19 @@
  */
 
 import { invariant } from '../base/invariant.js';
-import { propose, type ProposeRefusal } from './leader.js';
+import { propose, type ProposeRejection } from './leader.js';
 import { encodeMembership, type Membership } from './membership.js';
 import type { Progress } from './progress.js';
 import { quorumSize } from './quorum.js';
-import { hearsQuorumOf, type RaftState } from './state.js';
+import { canReachQuorumOf, type RaftState } from './state.js';
 import { ENTRY_KIND, type LogIndex, type Term } from './types.js';
 
 /** Reason for rejecting a membership change. No entry was appended. */
-export type ChangeRefusal = ProposeRefusal | 'changePending';
+export type ChangeRejection = ProposeRejection | 'changePending';
 
 export type ChangeResult =
   | { readonly ok: true; readonly index: LogIndex; readonly term: Term }
-  | { readonly ok: false; readonly reason: ChangeRefusal };
+  | { readonly ok: false; readonly reason: ChangeRejection };
 
 /**
  * Appends a membership entry. `next` must add, remove or promote at most one voter and must keep the leader as a
@@ -34,12 +34,12 @@ export type ChangeResult =
 export function proposeMembership(state: RaftState, next: Membership): ChangeResult {
   const { leadership, log } = state;
   if (leadership === undefined) return { ok: false, reason: 'notLeader' };
-  checkStep(state, next);
+  checkSingleServerChange(state, next);
   const pending = log.newestMembership.index > log.commitIndex;
   const settled = !pending && log.commitIndex >= leadership.termStart;
   if (!settled) return { ok: false, reason: 'changePending' };
   if (leadership.transfer !== undefined) return { ok: false, reason: 'transferring' };
-  if (!hearsQuorumOf(state, next.voters)) return { ok: false, reason: 'notEnoughReplicas' };
+  if (!canReachQuorumOf(state, next.voters)) return { ok: false, reason: 'notEnoughReplicas' };
   return propose(state, ENTRY_KIND.MEMBERSHIP, encodeMembership(next));
 }
 
@@ -54,17 +54,22 @@ export function membershipIsKnown(state: RaftState): boolean {
   const { voters } = log.membership;
   const known = voters.filter((id) =>
     id === config.id
-      ? isOnDisk(state)
+      ? isMembershipCommitDurable(state)
       : (leadership.progress.get(id)?.commitConfirmed ?? 0) >= log.membershipIndex,
   );
   return known.length >= quorumSize(voters.length);
 }
 
-function isOnDisk({ log, commitWritten, membershipSequence, persistedSequence }: RaftState): boolean {
+function isMembershipCommitDurable({
+  log,
+  commitWritten,
+  membershipSequence,
+  persistedSequence,
+}: RaftState): boolean {
   return log.membershipIndex <= commitWritten && membershipSequence <= persistedSequence;
 }
 
-function checkStep({ config, log }: RaftState, next: Membership): void {
+function checkSingleServerChange({ config, log }: RaftState, next: Membership): void {
   const { voters } = log.membership;
   const added = next.voters.filter((id) => !voters.includes(id));
   const removed = voters.filter((id) => !next.voters.includes(id));

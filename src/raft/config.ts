@@ -33,7 +33,7 @@ export interface RaftTuning {
    * Time to wait for an initial leader whose link is up. This is only a fallback: the initial leader needs no
    * votes, but its broker may be busy creating thousands of groups.
    */
-  readonly founderWaitMs: number;
+  readonly initialLeaderWaitMs: number;
   /**
    * Time after which a leader that cannot reach a quorum steps down (CheckQuorum). It can be short, because failure
    * detection has already applied its own timeout. Writes are rejected during this time, and stepping down sends
@@ -46,7 +46,7 @@ export interface RaftTuning {
    * Maximum time to wait for an append on which to piggyback a new commit index, before sending the index alone.
    * The delay does not affect clients: followers serve no reads, and a new leader commits its own no-op.
    */
-  readonly commitRideMs: number;
+  readonly commitPiggybackMs: number;
   /** Maximum payload bytes per append. A larger entry is sent alone. */
   readonly appendBytesMax: number;
   /** Maximum number of in-flight appends per follower. */
@@ -76,10 +76,10 @@ export const DEFAULT_RAFT_TUNING: RaftTuning = {
   unconfirmedLeaderMs: 300,
   rankDelayMs: 10,
   leaderDiscoveryMs: 50,
-  founderWaitMs: 5_000,
+  initialLeaderWaitMs: 5_000,
   checkQuorumMs: 50,
   retransmitMs: 1_000,
-  commitRideMs: 10,
+  commitPiggybackMs: 10,
   appendBytesMax: 1_048_576,
   inflightMessagesMax: 64,
   inflightBytesMax: 4_194_304,
@@ -111,7 +111,7 @@ export interface RaftConfig {
    * created, so no other broker can win that term. Must be the same on every replica. Unset if term 1 uses a normal
    * election.
    */
-  readonly founder?: BrokerId | undefined;
+  readonly initialLeader?: BrokerId | undefined;
   /**
    * Whether to persist every commit index change and send it to followers immediately, so that it survives a
    * restart. Intended for groups with few writes.
@@ -131,7 +131,7 @@ export function validateRaftConfig(config: RaftConfig): void {
   const { tuning } = config;
   invariant(new Set(config.voters).size === config.voters.length, 'voters must be distinct');
   invariant(
-    config.founder === undefined || config.voters.includes(config.founder),
+    config.initialLeader === undefined || config.voters.includes(config.initialLeader),
     'the initial leader must be a voter',
   );
   invariant(tuning.electionTimeoutMsMin > 0, 'the election timeout must be positive');

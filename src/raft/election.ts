@@ -7,15 +7,15 @@ import { voteResult } from './quorum.js';
 import {
   becomeFollower,
   endLeadership,
-  forgetLeader,
-  hearsQuorum,
+  clearLeader,
+  canReachQuorum,
   isTrusted,
   isUnwritten,
   isVoter,
   mayCampaign,
-  noteDeposed,
+  recordDeposed,
   type RaftState,
-  remembers,
+  canVote,
   scheduleCampaign,
   votersOf,
 } from './state.js';
@@ -25,7 +25,7 @@ import { asTerm, type BrokerId, type Term } from './types.js';
  * Number of rank delays by which a replica postpones its campaign after granting a pre-vote. Exceeds one round of
  * voting for many groups.
  */
-const GIVE_WAY_RANKS = 5;
+const PRE_VOTE_DEFER_RANKS = 5;
 
 /**
  * Starts a pre-vote, which checks whether a campaign could win without changing any term (Ongaro's thesis, section
@@ -39,7 +39,7 @@ export function startPreVote(state: RaftState, nowMs: number): void {
   state.campaign.votes.set(state.config.id, true);
   setCampaignTimeout(state, nowMs);
   requestVotes(state, true, false);
-  decide(state, nowMs);
+  tallyVotes(state, nowMs);
 }
 
 /**
@@ -48,7 +48,7 @@ export function startPreVote(state: RaftState, nowMs: number): void {
  */
 export function startCampaign(state: RaftState, nowMs: number, leadershipTransfer: boolean): void {
   invariant(state.role !== 'leader' && isVoter(state), 'only a voter that is not the leader may campaign');
-  if (state.leader !== undefined) noteDeposed(state, nowMs, state.leader);
+  if (state.leader !== undefined) recordDeposed(state, nowMs, state.leader);
   state.role = 'candidate';
   state.term = asTerm(state.term + 1);
   state.votedFor = state.config.id;
@@ -68,14 +68,14 @@ export function startCampaign(state: RaftState, nowMs: number, leadershipTransfe
  * takes over after its own vote is durable so that it cannot start the term twice. Other replicas wait for it.
  * Returns false if the group has no reachable initial leader or needs a normal election.
  */
-export function openFirstTerm(state: RaftState, nowMs: number): boolean {
-  const { id, founder, tuning } = state.config;
-  if (founder === undefined || !isUnwritten(state) || !mayCampaign(state) || !hearsQuorum(state))
+export function startInitialTerm(state: RaftState, nowMs: number): boolean {
+  const { id, initialLeader, tuning } = state.config;
+  if (initialLeader === undefined || !isUnwritten(state) || !mayCampaign(state) || !canReachQuorum(state))
     return false;
-  if (founder !== id && !state.alive.has(founder)) return false;
-  state.electionDeadlineMs = nowMs + tuning.founderWaitMs;
-  if (founder !== id) {
-    state.awaited = founder;
+  if (initialLeader !== id && !state.alive.has(initialLeader)) return false;
+  state.electionDeadlineMs = nowMs + tuning.initialLeaderWaitMs;
+  if (initialLeader !== id) {
+    state.awaited = initialLeader;
     return true;
   }
   state.role = 'candidate';
@@ -93,8 +93,8 @@ export function openFirstTerm(state: RaftState, nowMs: number): boolean {
  * Follows the initial leader on its announcement, if this replica is waiting for it. Other replicas learn the
  * leader from an append, which also tells them whether they were removed.
  */
-export function followFounder(state: RaftState, nowMs: number, leader: BrokerId, term: Term): void {
-  if (leader !== state.config.founder || leader !== state.awaited || term !== state.term) return;
+export function followInitialLeader(state: RaftState, nowMs: number, leader: BrokerId, term: Term): void {
+  if (leader !== state.config.initialLeader || leader !== state.awaited || term !== state.term) return;
   if (isUnwritten(state)) becomeFollower(state, nowMs, term, leader);
 }
 
@@ -103,7 +103,7 @@ export function countOwnVote(state: RaftState, nowMs: number): void {
   const own = state.campaign?.ownVoteSequence;
   if (state.role !== 'candidate' || own === undefined || own > state.persistedSequence) return;
   state.campaign?.votes.set(state.config.id, true);
-  decide(state, nowMs);
+  tallyVotes(state, nowMs);
 }
 
 /**
@@ -117,7 +117,7 @@ export function onVoteRequest(state: RaftState, nowMs: number, request: VoteRequ
   if (request.term > state.term && request.from === state.leader) {
     endLeadership(state, nowMs, request.from, state.term);
   }
-  if (request.term < state.term || sticksToLeader(state, request) || !remembers(state)) {
+  if (request.term < state.term || sticksToLeader(state, request) || !canVote(state)) {
     reply(state, request, false);
     announceLeader(state, request.from);
     return;
@@ -125,7 +125,7 @@ export function onVoteRequest(state: RaftState, nowMs: number, request: VoteRequ
   if (request.preVote) {
     const granted =
       request.term > state.term && state.log.isUpToDate(request.lastLogIndex, request.lastLogTerm);
-    if (granted) giveWay(state, nowMs, request.from);
+    if (granted) deferCampaign(state, nowMs, request.from);
     reply(state, request, granted);
     return;
   }
@@ -204,7 +204,7 @@ function countVote(
   const expectedRole = preVote ? 'preCandidate' : 'candidate';
   if (state.role !== expectedRole || term !== expectedTerm) return;
   if (!campaign.votes.has(voter)) campaign.votes.set(voter, granted);
-  decide(state, nowMs);
+  tallyVotes(state, nowMs);
 }
 
 /** Abandons the current campaign and schedules the next one. */
@@ -219,7 +219,7 @@ export function failCampaign(state: RaftState, nowMs: number): void {
  * Tallies the votes of the active membership and ends the campaign if it is won or lost. A voter that is down
  * counts as a rejection.
  */
-function decide(state: RaftState, nowMs: number): void {
+function tallyVotes(state: RaftState, nowMs: number): void {
   const { campaign } = state;
   if (campaign === undefined) return;
   if (!mayCampaign(state)) {
@@ -227,14 +227,14 @@ function decide(state: RaftState, nowMs: number): void {
     return;
   }
   let granted = 0;
-  let refused = 0;
+  let rejected = 0;
   const voters = votersOf(state);
   for (const voter of voters) {
     const vote = campaign.votes.get(voter);
     if (vote === true) granted += 1;
-    else if (vote === false || (voter !== state.config.id && !state.alive.has(voter))) refused += 1;
+    else if (vote === false || (voter !== state.config.id && !state.alive.has(voter))) rejected += 1;
   }
-  switch (voteResult(voters.length, granted, refused)) {
+  switch (voteResult(voters.length, granted, rejected)) {
     case 'won':
       if (state.role === 'preCandidate') startCampaign(state, nowMs, false);
       // An initial leader holds the other votes before its own vote is durable, and must wait for that write.
@@ -252,10 +252,10 @@ function decide(state: RaftState, nowMs: number): void {
  * Postpones this replica's campaign after it grants a pre-vote. Does so only once per candidate, so that repeated
  * pre-votes from a candidate that cannot win do not block one that can.
  */
-function giveWay(state: RaftState, nowMs: number, candidate: BrokerId): void {
+function deferCampaign(state: RaftState, nowMs: number, candidate: BrokerId): void {
   if (state.role !== 'follower' || state.awaited === candidate) return;
   state.awaited = candidate;
-  const laterMs = nowMs + GIVE_WAY_RANKS * state.config.tuning.rankDelayMs;
+  const laterMs = nowMs + PRE_VOTE_DEFER_RANKS * state.config.tuning.rankDelayMs;
   if (state.electionDeadlineMs < laterMs) state.electionDeadlineMs = laterMs;
 }
 
@@ -274,15 +274,15 @@ function awaitCandidate(state: RaftState, nowMs: number, candidate: BrokerId): v
  * leader or the awaited candidate.
  */
 export function lostPeer(state: RaftState, nowMs: number, peer: BrokerId): void {
-  decide(state, nowMs);
-  if (state.leader === peer) forgetLeader(state, nowMs);
+  tallyVotes(state, nowMs);
+  if (state.leader === peer) clearLeader(state, nowMs);
   else if (state.awaited === peer && state.role === 'follower' && state.leader === undefined) {
     scheduleCampaign(state, nowMs);
   }
 }
 
 /** Counts a failed vote request as a rejection, so that the campaign does not wait for it. */
-export function onVoteUnanswered(state: RaftState, nowMs: number, request: VoteRequest): void {
+export function onVoteRequestFailed(state: RaftState, nowMs: number, request: VoteRequest): void {
   countVote(state, nowMs, request.to, request.preVote, request.term, false);
 }
 

@@ -1,6 +1,6 @@
 /** Follower handling of AppendEntries requests (Raft section 5.3). */
 
-import { checkLeaderCompleteness, checkOneLeader } from './forgotten.js';
+import { checkLeaderCompleteness, checkOneLeader } from './safety-checks.js';
 import type { Append } from './messages.js';
 import { becomeFollower, type RaftState } from './state.js';
 import { asLogIndex, asTerm } from './types.js';

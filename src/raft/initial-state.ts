@@ -12,10 +12,10 @@ interface Vote {
 
 /** Returns the starting state of a new or recovered replica. */
 export function initialState(config: RaftConfig, log: RaftLog, hardState: Vote): RaftState {
-  const { founder } = config;
+  const { initialLeader } = config;
   const isFirstTerm = hardState.term === 0;
   const { term, votedFor } =
-    isFirstTerm && founder !== undefined ? { term: asTerm(1), votedFor: founder } : hardState;
+    isFirstTerm && initialLeader !== undefined ? { term: asTerm(1), votedFor: initialLeader } : hardState;
   return {
     config,
     log,
@@ -32,7 +32,7 @@ export function initialState(config: RaftConfig, log: RaftLog, hardState: Vote):
     campaign: undefined,
     leadership: undefined,
     resignation: undefined,
-    receipt: undefined,
+    incomingSnapshot: undefined,
     deposed: undefined,
     hardStateDirty: false,
     commitWritten: log.commitIndex,
@@ -43,6 +43,6 @@ export function initialState(config: RaftConfig, log: RaftLog, hardState: Vote):
     messagesAfterPersist: [],
     readSequence: 0,
     confirmedReads: [],
-    refusedReads: [],
+    rejectedReads: [],
   };
 }

@@ -7,7 +7,14 @@ import { committedIndex } from './quorum.js';
 import { openRound } from './reads.js';
 import { resign } from './resign.js';
 import { sendChunk } from './snapshot.js';
-import { becomeFollower, hearsQuorum, isVoter, type Leadership, type RaftState, votersOf } from './state.js';
+import {
+  becomeFollower,
+  canReachQuorum,
+  isVoter,
+  type Leadership,
+  type RaftState,
+  votersOf,
+} from './state.js';
 import { advanceTransfer, expireTransfer } from './transfer.js';
 import { asLogIndex, type BrokerId, ENTRY_KIND, type EntryKind, type LogIndex, type Term } from './types.js';
 
@@ -15,11 +22,15 @@ const EMPTY = new Uint8Array(0);
 const NOTHING = asLogIndex(0);
 
 /** Reason for rejecting a proposal. No entry was appended. */
-export type ProposeRefusal = 'notLeader' | 'transferring' | 'notEnoughReplicas' | 'uncommittedBytesExceeded';
+export type ProposeRejection =
+  | 'notLeader'
+  | 'transferring'
+  | 'notEnoughReplicas'
+  | 'uncommittedBytesExceeded';
 
 export type ProposeResult =
   | { readonly ok: true; readonly index: LogIndex; readonly term: Term }
-  | { readonly ok: false; readonly reason: ProposeRefusal };
+  | { readonly ok: false; readonly reason: ProposeRejection };
 
 /**
  * Becomes the leader of the current term and appends a no-op entry (Raft section 8). An initial leader skips the
@@ -27,7 +38,7 @@ export type ProposeResult =
  */
 export function becomeLeader(state: RaftState, nowMs: number): void {
   invariant(state.role === 'candidate', 'only a candidate may become leader', { role: state.role });
-  const opensLog = state.config.founder !== undefined && state.term === 1;
+  const opensLog = state.config.initialLeader !== undefined && state.term === 1;
   const next = asLogIndex(state.log.lastIndex + 1);
   const progress = new Map<BrokerId, Progress>();
   const { voters, learners } = state.log.membership;
@@ -50,7 +61,7 @@ export function becomeLeader(state: RaftState, nowMs: number): void {
     commitDueMs: Infinity,
     transfer: undefined,
     leaving: new Set(),
-    reads: { asked: [], rounds: [], waiting: 0, lastRound: 0 },
+    reads: { queued: [], rounds: [], waiting: 0, lastRound: 0 },
   };
   watchQuorum(state, nowMs);
   if (!opensLog) state.log.append({ index: next, term: state.term, kind: ENTRY_KIND.NOOP, payload: EMPTY });
@@ -61,7 +72,7 @@ export function propose(state: RaftState, kind: EntryKind, payload: Uint8Array):
   const { leadership } = state;
   if (leadership === undefined) return { ok: false, reason: 'notLeader' };
   if (leadership.transfer?.blocked === true) return { ok: false, reason: 'transferring' };
-  if (!hearsQuorum(state)) return { ok: false, reason: 'notEnoughReplicas' };
+  if (!canReachQuorum(state)) return { ok: false, reason: 'notEnoughReplicas' };
   const bytes = leadership.uncommittedBytes + payload.length;
   if (leadership.uncommitted.length > 0 && bytes > state.config.tuning.uncommittedBytesMax) {
     return { ok: false, reason: 'uncommittedBytesExceeded' };
@@ -81,7 +92,7 @@ export function onAppendReply(state: RaftState, nowMs: number, reply: AppendRepl
   const { leadership } = state;
   const progress = leadership?.progress.get(reply.from);
   if (leadership === undefined || progress === undefined || reply.term < state.term) return;
-  progress.answeredRound(reply.readRound);
+  progress.ackedRound(reply.readRound);
   if (reply.accepted) {
     invariant(reply.matchIndex <= state.log.lastIndex, 'a match index must not exceed the last index (I16)', {
       match: reply.matchIndex,
@@ -112,7 +123,7 @@ export function advanceCommit(state: RaftState, nowMs: number): void {
   if (log.termAt(index) !== state.term || !log.commitTo(index)) return;
   if (state.config.persistCommit) state.hardStateDirty = true;
   release(leadership, index);
-  if (log.membershipIndex !== membershipIndex) followMembership(state, nowMs);
+  if (log.membershipIndex !== membershipIndex) applyMembership(state, nowMs);
 }
 
 /** Subtracts committed entries from the uncommitted byte count. */
@@ -129,7 +140,7 @@ function release(leadership: Leadership, index: LogIndex): void {
 /**
  * Updates the leader's state after a membership change is committed. Resigns if the leader is no longer a voter.
  */
-function followMembership(state: RaftState, nowMs: number): void {
+function applyMembership(state: RaftState, nowMs: number): void {
   const { leadership, log } = state;
   if (!isVoter(state)) {
     resign(state, nowMs, 'REASSIGNED');
@@ -154,12 +165,12 @@ export function fillAppends(state: RaftState, nowMs: number): void {
   const { leadership, log } = state;
   if (leadership === undefined) return;
   const { persistCommit, tuning } = state.config;
-  const rideMs = persistCommit ? 0 : tuning.commitRideMs;
-  const isCommitDue = rideMs === 0 || nowMs >= leadership.commitDueMs;
+  const piggybackMs = persistCommit ? 0 : tuning.commitPiggybackMs;
+  const isCommitDue = piggybackMs === 0 || nowMs >= leadership.commitDueMs;
   let doesCommitWait = false;
   for (const [peer, progress] of leadership.progress) {
     if (!state.alive.has(peer)) continue;
-    while (progress.isOpen(tuning) && lacksSomething(state, leadership, progress, isCommitDue)) {
+    while (progress.isOpen(tuning) && needsAppend(state, leadership, progress, isCommitDue)) {
       // The previous entry was compacted, so `prevLogTerm` is unavailable and the follower needs a snapshot.
       const gone = progress.next <= log.baseIndex;
       if (gone || progress.state === 'snapshot') sendChunk(state, nowMs, peer, progress);
@@ -168,11 +179,11 @@ export function fillAppends(state: RaftState, nowMs: number): void {
     // A follower with a full window needs no commit timer, because its next response triggers another send.
     if (progress.commitSent < log.commitIndex && progress.isOpen(tuning)) doesCommitWait = true;
   }
-  leadership.commitDueMs = doesCommitWait ? Math.min(leadership.commitDueMs, nowMs + rideMs) : Infinity;
+  leadership.commitDueMs = doesCommitWait ? Math.min(leadership.commitDueMs, nowMs + piggybackMs) : Infinity;
 }
 
 /** Resets a follower's progress, discarding its match index. */
-export function startOver({ leadership, log }: RaftState, follower: BrokerId): void {
+export function resetProgress({ leadership, log }: RaftState, follower: BrokerId): void {
   if (leadership?.progress.has(follower) !== true) return;
   leadership.progress.set(follower, new Progress(asLogIndex(log.lastIndex + 1)));
 }
@@ -202,7 +213,7 @@ export function leaderDeadlineMs(state: RaftState, leadership: Leadership): numb
 export function watchQuorum(state: RaftState, nowMs: number): void {
   const { leadership } = state;
   if (leadership === undefined) return;
-  if (hearsQuorum(state)) leadership.checkQuorumDeadlineMs = Infinity;
+  if (canReachQuorum(state)) leadership.checkQuorumDeadlineMs = Infinity;
   else if (leadership.checkQuorumDeadlineMs === Infinity) {
     leadership.checkQuorumDeadlineMs = nowMs + state.config.tuning.checkQuorumMs;
   }
@@ -213,7 +224,7 @@ function retransmitDueMs(state: RaftState, peer: BrokerId, progress: Progress): 
   return progress.waitingSinceMs + state.config.tuning.retransmitMs;
 }
 
-function lacksSomething(
+function needsAppend(
   { log }: RaftState,
   leadership: Leadership,
   progress: Progress,

@@ -3,21 +3,21 @@
  * brokers for all groups.
  */
 
-import { lostPeer, openFirstTerm } from './election.js';
+import { lostPeer, startInitialTerm } from './election.js';
 import { watchQuorum } from './leader.js';
 import { type RaftState, scheduleFirstCampaign, watchLeader } from './state.js';
 import { expireTransfer } from './transfer.js';
 import type { BrokerId } from './types.js';
 
 /** Starts the replica. `alive` lists the peers whose links are up. */
-export function begin(state: RaftState, nowMs: number, alive: Iterable<BrokerId>): void {
+export function startReplica(state: RaftState, nowMs: number, alive: Iterable<BrokerId>): void {
   for (const peer of alive) state.alive.add(peer);
   state.alive.delete(state.config.id);
   join(state, nowMs);
 }
 
 function join(state: RaftState, nowMs: number): void {
-  if (!openFirstTerm(state, nowMs)) scheduleFirstCampaign(state, nowMs);
+  if (!startInitialTerm(state, nowMs)) scheduleFirstCampaign(state, nowMs);
 }
 
 /** Handles a link coming up. Messages sent to the peer earlier may have been lost. */
@@ -35,7 +35,7 @@ export function linkUp(state: RaftState, nowMs: number, peer: BrokerId): void {
  * Handles a reconnect during which the link was never reported down. The peer may have restarted or dropped this
  * replica, so if it is the leader, it must make contact within `unconfirmedLeaderMs`.
  */
-export function linkRenewed(state: RaftState, nowMs: number, peer: BrokerId): void {
+export function linkReconnected(state: RaftState, nowMs: number, peer: BrokerId): void {
   linkUp(state, nowMs, peer);
   state.leadership?.leaving.delete(peer);
   if (state.role !== 'follower' || state.leader !== peer) return;

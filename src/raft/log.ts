@@ -7,7 +7,7 @@
  */
 
 import { invariant } from '../base/invariant.js';
-import { Durable } from './durable.js';
+import { DurabilityTracker } from './durability-tracker.js';
 import { decodeMembership, type Membership } from './membership.js';
 import { type MembershipAt, Memberships } from './memberships.js';
 import { type RecoveredTerms, Terms } from './terms.js';
@@ -72,7 +72,7 @@ export class RaftLog {
   /** Whether the snapshot has yet to be passed to storage. */
   #snapshotUnwritten = false;
   #unwritten: Entry[] = [];
-  readonly #durable: Durable;
+  readonly #durable: DurabilityTracker;
   #last: LogIndex;
   #commit: LogIndex;
 
@@ -96,7 +96,7 @@ export class RaftLog {
     );
     this.#last = recovered?.lastIndex ?? BEFORE_FIRST;
     if (recovered !== undefined) this.#terms.recover(recovered, this.#last);
-    this.#durable = new Durable(this.#last);
+    this.#durable = new DurabilityTracker(this.#last);
     invariant(
       base <= this.#last && commit <= this.#last,
       'the base and commit indexes must not exceed the last index (I14)',
@@ -121,12 +121,12 @@ export class RaftLog {
 
   /** The active membership, which is the latest one known to be committed. */
   get membership(): Membership {
-    return this.#memberships.inForce(this.#commit).membership;
+    return this.#memberships.active(this.#commit).membership;
   }
 
   /** Log index of the active membership, or 0 for the initial membership. */
   get membershipIndex(): LogIndex {
-    return this.#memberships.inForce(this.#commit).index;
+    return this.#memberships.active(this.#commit).index;
   }
 
   /** The latest membership in the log, whether or not it is committed. */
@@ -148,8 +148,8 @@ export class RaftLog {
   }
 
   /** Highest log index that has been submitted to storage. */
-  get handedOutIndex(): LogIndex {
-    return this.#durable.handedOutIndex;
+  get submittedIndex(): LogIndex {
+    return this.#durable.submittedIndex;
   }
 
   get commitIndex(): LogIndex {
@@ -256,7 +256,7 @@ export class RaftLog {
   takeUnwritten(sequence: number): Unwritten {
     const entries = this.#unwritten;
     const snapshot = this.#snapshotUnwritten ? this.#snapshot : undefined;
-    if (this.hasUnwritten) this.#durable.handedOut(sequence, this.#last);
+    if (this.hasUnwritten) this.#durable.submitted(sequence, this.#last);
     this.#unwritten = [];
     this.#snapshotUnwritten = false;
     return { snapshot, entries };
@@ -279,9 +279,9 @@ export class RaftLog {
       commit: this.#commit,
       durable: this.durableIndex,
     });
-    this.#memberships.beginAfter(index);
+    this.#memberships.compactTo(index);
     const { membership } = this.#memberships.at(index);
-    this.#beginWith({ index, term, membership, data });
+    this.#setSnapshot({ index, term, membership, data });
   }
 
   /**
@@ -293,18 +293,18 @@ export class RaftLog {
       index: snapshot.index,
       commit: this.#commit,
     });
-    this.#durable.cutTo(this.#commit);
+    this.#durable.truncateTo(this.#commit);
     this.#unwritten = [];
-    this.#terms.cutFrom(BEFORE_FIRST);
+    this.#terms.truncateFrom(BEFORE_FIRST);
     this.#memberships = new Memberships(snapshot, []);
-    this.#beginWith(snapshot);
+    this.#setSnapshot(snapshot);
     this.#last = snapshot.index;
     this.#commit = snapshot.index;
     this.#observer?.restored(snapshot);
   }
 
-  #beginWith(snapshot: Snapshot): void {
-    this.#terms.beginAfter(snapshot.index, snapshot.term);
+  #setSnapshot(snapshot: Snapshot): void {
+    this.#terms.compactTo(snapshot.index, snapshot.term);
     this.#snapshot = snapshot;
     this.#snapshotUnwritten = true;
   }
@@ -321,11 +321,11 @@ export class RaftLog {
       commit: this.#commit,
     });
     const last = asLogIndex(index - 1);
-    this.#terms.cutFrom(index);
-    this.#memberships.cutFrom(index);
+    this.#terms.truncateFrom(index);
+    this.#memberships.truncateFrom(index);
     const firstUnwritten = this.#unwritten[0]?.index;
     if (firstUnwritten !== undefined) this.#unwritten.length = Math.max(0, index - firstUnwritten);
-    this.#durable.cutTo(last);
+    this.#durable.truncateTo(last);
     this.#last = last;
     this.#observer?.truncatedFrom(index);
   }

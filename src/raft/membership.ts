@@ -7,7 +7,7 @@
 
 import { invariant } from '../base/invariant.js';
 import type { BrokerId } from './types.js';
-import { type UnknownForm, unknownVersion } from './unknown-form.js';
+import { type UnsupportedFormat, checkFormatVersion } from './unsupported-format.js';
 
 export interface Membership {
   /** Replicas that count toward quorums and can become leader, in order of preference. */
@@ -39,9 +39,9 @@ export function encodeMembership({ voters, learners }: Membership): Uint8Array {
  * Checks the version of a membership entry. Returns the unsupported format, or undefined if this release can read
  * it.
  */
-export function unknownMembership(payload: Uint8Array): UnknownForm | undefined {
+export function checkMembershipFormat(payload: Uint8Array): UnsupportedFormat | undefined {
   const [version] = textOf(payload.subarray(0, VERSION_BYTES_MAX)).split(';');
-  return unknownVersion('a membership entry', version, VERSION);
+  return checkFormatVersion('a membership entry', version, VERSION);
 }
 
 /**

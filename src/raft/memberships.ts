@@ -38,7 +38,7 @@ export class Memberships {
   }
 
   /** Returns the active membership for a replica whose commit index is `commit`. */
-  inForce(commit: LogIndex): MembershipAt {
+  active(commit: LogIndex): MembershipAt {
     const { newest } = this;
     return newest.index <= commit ? newest : (this.#known.at(-2) ?? newest);
   }
@@ -55,12 +55,12 @@ export class Memberships {
   }
 
   /** Removes the uncommitted memberships at `index` and above. */
-  cutFrom(index: LogIndex): void {
+  truncateFrom(index: LogIndex): void {
     while (this.#known.length > 1 && this.newest.index >= index) this.#known.pop();
   }
 
   /** Discards the memberships that precede the one that applies at `index`. */
-  beginAfter(index: LogIndex): void {
+  compactTo(index: LogIndex): void {
     this.#known = [this.at(index), ...this.#known.filter((one) => one.index > index)];
   }
 }

@@ -57,13 +57,13 @@ export interface Append extends Addressed {
 /** The response to an `Append`. Sent only after the state that it reports is durable. */
 export type AppendReply = AppendAccepted | AppendRejected;
 
-interface AppendAnswer extends Addressed {
+interface AppendReplyBase extends Addressed {
   readonly kind: 'appendReply';
   /** The ReadIndex round from the request, or 0 if the request had an earlier term than `term`. */
   readonly readRound: number;
 }
 
-export interface AppendAccepted extends AppendAnswer {
+export interface AppendAccepted extends AppendReplyBase {
   readonly accepted: true;
   /** Highest index at which the follower's log matches the leader's and is durable. */
   readonly matchIndex: LogIndex;
@@ -71,7 +71,7 @@ export interface AppendAccepted extends AppendAnswer {
   readonly commitIndex: LogIndex;
 }
 
-export interface AppendRejected extends AppendAnswer {
+export interface AppendRejected extends AppendReplyBase {
   readonly accepted: false;
   /** The `prevLogIndex` of the rejected request. */
   readonly rejectedIndex: LogIndex;
@@ -92,7 +92,7 @@ export interface TimeoutNow extends Addressed {
 }
 
 /** Identifies a snapshot. Two snapshots have the same data only if all three fields match. */
-interface OfSnapshot {
+interface SnapshotIdentity {
   /** Index of the last entry that the snapshot covers. `snapshotTerm` is the term of that entry. */
   readonly snapshotIndex: LogIndex;
   readonly snapshotTerm: Term;
@@ -104,7 +104,7 @@ interface OfSnapshot {
  * One snapshot chunk, sent to a follower that needs entries that the leader has compacted (Raft section 7). The
  * first chunk is empty and asks how many bytes the follower already has.
  */
-export interface InstallSnapshot extends Addressed, OfSnapshot {
+export interface InstallSnapshot extends Addressed, SnapshotIdentity {
   readonly kind: 'installSnapshot';
   /** The membership that was active at `snapshotIndex`. */
   readonly membership: Membership;
@@ -116,7 +116,7 @@ export interface InstallSnapshot extends Addressed, OfSnapshot {
 }
 
 /** The response to an `InstallSnapshot`. Sent only after the state that it reports is durable. */
-export interface SnapshotReply extends Addressed, OfSnapshot {
+export interface SnapshotReply extends Addressed, SnapshotIdentity {
   readonly kind: 'snapshotReply';
   /** Number of contiguous snapshot bytes that the follower has received. */
   readonly receivedBytes: number;

@@ -26,7 +26,7 @@ interface Inflight {
 }
 
 /** A snapshot transfer in progress. It retains the snapshot until it completes, even if the log has a newer one. */
-interface Sending {
+interface SnapshotTransfer {
   readonly snapshot: Snapshot;
   readonly checksum: number;
   /** Position of the next chunk. Undefined until the follower reports how many bytes it has. */
@@ -47,11 +47,11 @@ export class Progress {
    * (reads.ts).
    */
   readRoundSent = 0;
-  readRoundAnswered = 0;
+  readRoundAcked = 0;
   /** Whether a probe or a snapshot chunk is in flight. */
   probing = false;
   /** The snapshot transfer. Set only in the `snapshot` state. */
-  sending: Sending | undefined;
+  sending: SnapshotTransfer | undefined;
   /**
    * Start of the retransmission timer: the first unacknowledged send or the latest response. Undefined if nothing
    * is outstanding.
@@ -105,9 +105,9 @@ export class Progress {
    * Records that the follower acknowledged a ReadIndex round in the leader's term. Ignores a round that this object
    * never sent, which happens if the follower was removed and added again.
    */
-  answeredRound(readRound: number): void {
+  ackedRound(readRound: number): void {
     if (readRound > this.readRoundSent) return;
-    if (readRound > this.readRoundAnswered) this.readRoundAnswered = readRound;
+    if (readRound > this.readRoundAcked) this.readRoundAcked = readRound;
   }
 
   /** Handles a successful append response. Returns whether the match index advanced. */
@@ -135,7 +135,7 @@ export class Progress {
     const settled =
       this.match >= lastIndex &&
       this.commitConfirmed >= commitIndex &&
-      this.readRoundAnswered >= this.readRoundSent;
+      this.readRoundAcked >= this.readRoundSent;
     this.waitingSinceMs = settled ? undefined : nowMs;
     return moved;
   }

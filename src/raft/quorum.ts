@@ -36,14 +36,14 @@ export function highestOfQuorum<N extends number>(reached: readonly N[]): N {
  * Returns the result of an election (Raft section 5.2). Voters that have not responded count as neither granted nor
  * rejected.
  */
-export function voteResult(voterCount: number, granted: number, refused: number): VoteResult {
-  invariant(granted + refused <= voterCount, 'the vote count must not exceed the voter count', {
+export function voteResult(voterCount: number, granted: number, rejected: number): VoteResult {
+  invariant(granted + rejected <= voterCount, 'the vote count must not exceed the voter count', {
     voterCount,
     granted,
-    refused,
+    refused: rejected,
   });
   const needed = quorumSize(voterCount);
   if (granted >= needed) return 'won';
-  if (voterCount - refused < needed) return 'lost';
+  if (voterCount - rejected < needed) return 'lost';
   return 'pending';
 }

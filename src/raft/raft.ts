@@ -13,17 +13,17 @@
 import { invariant } from '../base/invariant.js';
 import { type RaftConfig, validateRaftConfig } from './config.js';
 import { type ChangeResult, isCaughtUp, membershipIsKnown, proposeMembership } from './changes.js';
-import { countOwnVote, followFounder, onVoteUnanswered, startPreVote } from './election.js';
+import { countOwnVote, followInitialLeader, onVoteRequestFailed, startPreVote } from './election.js';
 import {
   advanceCommit,
   fillAppends,
   leaderDeadlineMs,
   propose,
   type ProposeResult,
-  startOver,
+  resetProgress,
 } from './leader.js';
 import { initialState } from './initial-state.js';
-import { begin, linkDown, linkRenewed, linkUp } from './links.js';
+import { startReplica, linkDown, linkReconnected, linkUp } from './links.js';
 import { type EntrySource, type LogObserver, RaftLog, type RecoveredLog, type Snapshot } from './log.js';
 import type { Membership } from './membership.js';
 import type { MembershipAt } from './memberships.js';
@@ -31,11 +31,11 @@ import type { Message, TransferCause, VoteRequest } from './messages.js';
 import type { Progress } from './progress.js';
 import { advanceReads, type ReadResult, requestRead } from './reads.js';
 import { type Ready, takeReady } from './ready.js';
-import { endLeadership, hearsQuorum, mayCampaign, type RaftState, type Role } from './state.js';
+import { endLeadership, canReachQuorum, mayCampaign, type RaftState, type Role } from './state.js';
 import { resign } from './resign.js';
 import { step } from './step.js';
 import { tick } from './tick.js';
-import { bestFollower, startTransfer, transferRefused, type TransferResult } from './transfer.js';
+import { bestFollower, startTransfer, transferRejected, type TransferResult } from './transfer.js';
 import {
   type BrokerId,
   type EntryKind,
@@ -178,7 +178,7 @@ export class Raft {
   }
 
   /** Whether a leadership transfer is blocking writes. */
-  get isHandingOver(): boolean {
+  get isTransferBlockingWrites(): boolean {
     return this.#state.leadership?.transfer?.blocked === true;
   }
 
@@ -248,7 +248,7 @@ export class Raft {
 
   /** Starts the replica. `alive` lists the peers whose links are up. Call once, before any other method. */
   start(nowMs: number, alive: Iterable<BrokerId> = []): void {
-    begin(this.#state, nowMs, alive);
+    startReplica(this.#state, nowMs, alive);
   }
 
   /**
@@ -258,7 +258,7 @@ export class Raft {
   campaign(nowMs: number): void {
     const state = this.#state;
     if (state.role !== 'follower' || state.leader !== undefined) return;
-    if (!mayCampaign(state) || !hearsQuorum(state)) return;
+    if (!mayCampaign(state) || !canReachQuorum(state)) return;
     startPreVote(state, nowMs);
   }
 
@@ -273,8 +273,8 @@ export class Raft {
   }
 
   /** Handles a transfer target's rejection of TimeoutNow. See transfer.ts. */
-  transferRefused(target: BrokerId, term: Term, isLeaving: boolean): void {
-    transferRefused(this.#state, target, term, isLeaving);
+  transferRejected(target: BrokerId, term: Term, isLeaving: boolean): void {
+    transferRejected(this.#state, target, term, isLeaving);
   }
 
   /** Reports that the link to `peer` is up. Messages sent earlier may have been lost. */
@@ -283,8 +283,8 @@ export class Raft {
   }
 
   /** Reports that the connection to `peer` was re-established. Messages sent earlier may have been lost. */
-  peerRenewed(nowMs: number, peer: BrokerId): void {
-    linkRenewed(this.#state, nowMs, peer);
+  peerReconnected(nowMs: number, peer: BrokerId): void {
+    linkReconnected(this.#state, nowMs, peer);
   }
 
   /** Reports that `peer` is suspected to have failed or to be unreachable. */
@@ -293,13 +293,13 @@ export class Raft {
   }
 
   /** Reports that a vote request from this replica failed and will get no response. */
-  voteUnanswered(nowMs: number, request: VoteRequest): void {
-    onVoteUnanswered(this.#state, nowMs, request);
+  voteRequestFailed(nowMs: number, request: VoteRequest): void {
+    onVoteRequestFailed(this.#state, nowMs, request);
   }
 
   /** Reports that `peer` may have a new data directory, which invalidates its replication progress (B12). */
   peerReplaced(peer: BrokerId): void {
-    startOver(this.#state, peer);
+    resetProgress(this.#state, peer);
   }
 
   /**
@@ -307,7 +307,7 @@ export class Raft {
    * no appends.
    */
   leaderAnnounced(nowMs: number, leader: BrokerId, term: Term): void {
-    followFounder(this.#state, nowMs, leader, term);
+    followInitialLeader(this.#state, nowMs, leader, term);
   }
 
   /** Reports that the leader of `term` resigned while its broker is still running (B26). */

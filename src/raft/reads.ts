@@ -18,24 +18,24 @@
  */
 
 import { highestOfQuorum } from './quorum.js';
-import { hearsQuorum, type Leadership, type RaftState, type ReadId, votersOf } from './state.js';
+import { canReachQuorum, type Leadership, type RaftState, type ReadId, votersOf } from './state.js';
 
 /** Reason for rejecting a read. The read was not queued. */
-export type ReadRefusal = 'notLeader' | 'notEnoughReplicas' | 'tooManyReads';
+export type ReadRejection = 'notLeader' | 'notEnoughReplicas' | 'tooManyReads';
 
 export type ReadResult =
   | { readonly ok: true; readonly id: ReadId }
-  | { readonly ok: false; readonly reason: ReadRefusal };
+  | { readonly ok: false; readonly reason: ReadRejection };
 
 /** Queues a linearizable read. A later `Ready` lists it in `confirmedReads` or `rejectedReads`. */
 export function requestRead(state: RaftState): ReadResult {
   const { leadership } = state;
   if (leadership === undefined) return { ok: false, reason: 'notLeader' };
-  if (!hearsQuorum(state)) return { ok: false, reason: 'notEnoughReplicas' };
+  if (!canReachQuorum(state)) return { ok: false, reason: 'notEnoughReplicas' };
   const { reads } = leadership;
   if (reads.waiting >= state.config.tuning.waitingReadsMax) return { ok: false, reason: 'tooManyReads' };
   state.readSequence += 1;
-  reads.asked.push(state.readSequence);
+  reads.queued.push(state.readSequence);
   reads.waiting += 1;
   return { ok: true, id: state.readSequence };
 }
@@ -45,16 +45,16 @@ export function advanceReads(state: RaftState): void {
   const { leadership, log } = state;
   if (leadership === undefined) return;
   const { progress, reads, termStart } = leadership;
-  if (reads.asked.length > 0 && log.commitIndex >= termStart) {
+  if (reads.queued.length > 0 && log.commitIndex >= termStart) {
     reads.lastRound += 1;
-    reads.rounds.push({ round: reads.lastRound, index: log.commitIndex, ids: reads.asked });
-    reads.asked = [];
+    reads.rounds.push({ round: reads.lastRound, index: log.commitIndex, ids: reads.queued });
+    reads.queued = [];
   }
   if (reads.rounds.length === 0) return;
-  const answered = votersOf(state).map((voter) =>
-    voter === state.config.id ? reads.lastRound : (progress.get(voter)?.readRoundAnswered ?? 0),
+  const acked = votersOf(state).map((voter) =>
+    voter === state.config.id ? reads.lastRound : (progress.get(voter)?.readRoundAcked ?? 0),
   );
-  const confirmed = highestOfQuorum(answered);
+  const confirmed = highestOfQuorum(acked);
   let done = 0;
   for (const { round, index, ids } of reads.rounds) {
     if (round > confirmed) break;

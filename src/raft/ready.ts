@@ -38,7 +38,7 @@ export interface Ready {
   /** Reads that a quorum has confirmed. Their read indexes are at most `commitIndex`. */
   readonly confirmedReads: readonly ConfirmedRead[];
   /** Reads that were pending when this replica lost leadership. */
-  readonly refusedReads: readonly ReadId[];
+  readonly rejectedReads: readonly ReadId[];
 }
 
 /**
@@ -47,15 +47,15 @@ export interface Ready {
  * persisted. A separate write may be needed because a write's commit index never covers the entries in that same
  * write.
  */
-function owesCommit({ config, log, commitWritten }: RaftState): boolean {
-  const { membershipIndex, commitIndex, handedOutIndex } = log;
-  const known = Math.min(commitIndex, handedOutIndex);
+function needsCommitWrite({ config, log, commitWritten }: RaftState): boolean {
+  const { membershipIndex, commitIndex, submittedIndex } = log;
+  const known = Math.min(commitIndex, submittedIndex);
   if (config.persistCommit) return known > commitWritten;
   return membershipIndex > commitWritten && membershipIndex <= known;
 }
 
 /** Records that the current write persists the commit index `commit`. */
-function wroteCommit(state: RaftState, commit: LogIndex): void {
+function recordCommitWrite(state: RaftState, commit: LogIndex): void {
   const { membershipIndex } = state.log;
   if (state.commitWritten < membershipIndex && membershipIndex <= commit) {
     state.membershipSequence = state.writeSequence;
@@ -66,12 +66,12 @@ function wroteCommit(state: RaftState, commit: LogIndex): void {
 /** Builds a `Ready` from the pending work in `state` and clears that work. */
 export function takeReady(state: RaftState): Ready {
   const { log } = state;
-  const writes = state.hardStateDirty || log.hasUnwritten || owesCommit(state);
+  const writes = state.hardStateDirty || log.hasUnwritten || needsCommitWrite(state);
   if (writes) state.writeSequence += 1;
-  const writtenBefore = log.handedOutIndex;
+  const writtenBefore = log.submittedIndex;
   const { snapshot, entries } = log.takeUnwritten(state.writeSequence);
   const commit = asLogIndex(Math.min(log.commitIndex, writtenBefore));
-  if (writes) wroteCommit(state, asLogIndex(Math.max(commit, snapshot?.index ?? 0)));
+  if (writes) recordCommitWrite(state, asLogIndex(Math.max(commit, snapshot?.index ?? 0)));
   const ready: Ready = {
     sequence: state.writeSequence,
     hardState: writes ? { term: state.term, votedFor: state.votedFor, commit } : undefined,
@@ -81,12 +81,12 @@ export function takeReady(state: RaftState): Ready {
     messagesAfterPersist: state.messagesAfterPersist,
     commitIndex: log.commitIndex,
     confirmedReads: state.confirmedReads,
-    refusedReads: state.refusedReads,
+    rejectedReads: state.rejectedReads,
   };
   state.hardStateDirty = false;
   state.messages = [];
   state.messagesAfterPersist = [];
   state.confirmedReads = [];
-  state.refusedReads = [];
+  state.rejectedReads = [];
   return ready;
 }

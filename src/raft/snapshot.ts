@@ -7,10 +7,10 @@
  */
 
 import { invariant } from '../base/invariant.js';
-import { checkOneLeader } from './forgotten.js';
+import { checkOneLeader } from './safety-checks.js';
 import type { InstallSnapshot, SnapshotReply } from './messages.js';
 import type { Progress } from './progress.js';
-import { SnapshotReceipt } from './snapshot-receipt.js';
+import { SnapshotAssembler } from './snapshot-assembler.js';
 import { becomeFollower, type RaftState } from './state.js';
 import type { BrokerId } from './types.js';
 
@@ -69,22 +69,22 @@ export function onInstallSnapshot(state: RaftState, nowMs: number, chunk: Instal
   if (chunk.snapshotIndex <= log.commitIndex || log.termAt(chunk.snapshotIndex) === chunk.snapshotTerm) {
     // The log already contains the snapshot's last entry and therefore all earlier ones, so keep the log (B19).
     if (log.commitTo(chunk.snapshotIndex) && state.config.persistCommit) state.hardStateDirty = true;
-    state.receipt = undefined;
+    state.incomingSnapshot = undefined;
     reply(state, chunk, true);
     return;
   }
   if (chunk.totalBytes > state.config.tuning.snapshotBytesMax) return;
-  if (state.receipt?.isOf(chunk) !== true) state.receipt = new SnapshotReceipt(chunk);
-  state.receipt.take(chunk);
-  const { data } = state.receipt;
+  if (state.incomingSnapshot?.matches(chunk) !== true) state.incomingSnapshot = new SnapshotAssembler(chunk);
+  state.incomingSnapshot.addChunk(chunk);
+  const { data } = state.incomingSnapshot;
   // Discard a snapshot with a bad checksum, so that the leader restarts the transfer.
-  if (data === 'damaged') state.receipt = undefined;
+  if (data === 'damaged') state.incomingSnapshot = undefined;
   if (data === 'damaged' || data === 'incomplete') {
     reply(state, chunk, false);
     return;
   }
   const { snapshotIndex: index, snapshotTerm: term, membership } = chunk;
-  state.receipt = undefined;
+  state.incomingSnapshot = undefined;
   state.hardStateDirty = true;
   log.restore({ index, term, membership, data });
   reply(state, chunk, true);
@@ -101,7 +101,7 @@ function reply(state: RaftState, chunk: InstallSnapshot, installed: boolean): vo
     snapshotIndex,
     snapshotTerm,
     checksum,
-    receivedBytes: state.receipt?.isOf(chunk) === true ? state.receipt.receivedBytes : 0,
+    receivedBytes: state.incomingSnapshot?.matches(chunk) === true ? state.incomingSnapshot.receivedBytes : 0,
     installed,
   });
 }

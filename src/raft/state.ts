@@ -8,7 +8,7 @@
 import { invariant } from '../base/invariant.js';
 import type { RaftConfig } from './config.js';
 import type { RaftLog } from './log.js';
-import type { SnapshotReceipt } from './snapshot-receipt.js';
+import type { SnapshotAssembler } from './snapshot-assembler.js';
 import type { Message, TransferCause } from './messages.js';
 import type { Progress } from './progress.js';
 import { quorumSize } from './quorum.js';
@@ -48,7 +48,7 @@ export type ReadId = number;
 /** Linearizable reads that are waiting for a quorum to confirm leadership. See reads.ts. */
 export interface WaitingReads {
   /** Reads queued since the last round started. */
-  asked: ReadId[];
+  queued: ReadId[];
   /** Rounds that a quorum has not acknowledged yet, oldest first. */
   readonly rounds: { readonly round: number; readonly index: LogIndex; readonly ids: readonly ReadId[] }[];
   /** Total number of reads in `queued` and `rounds`. */
@@ -123,7 +123,7 @@ export interface RaftState {
   /** The most recent resignation of this replica. */
   resignation: Resignation | undefined;
   /** A partially received snapshot. It is retained across disconnects so that the transfer can resume. */
-  receipt: SnapshotReceipt | undefined;
+  incomingSnapshot: SnapshotAssembler | undefined;
   /** The replica that recently lost leadership. It ranks last in the preference order until `untilMs`. */
   deposed: { readonly id: BrokerId; readonly untilMs: number } | undefined;
   /** Whether the hard state has changed since the last `Ready`. */
@@ -139,7 +139,7 @@ export interface RaftState {
   /** ID of the most recently requested read. */
   readSequence: number;
   confirmedReads: ConfirmedRead[];
-  refusedReads: ReadId[];
+  rejectedReads: ReadId[];
 }
 
 /** Returns whether the replica has never written to disk, and so has never voted or led. */
@@ -154,7 +154,7 @@ export function votersOf(state: RaftState): readonly BrokerId[] {
 
 /** Returns whether this replica is a voter that is allowed to vote. Learners and non-members never campaign. */
 export function isVoter(state: RaftState): boolean {
-  return remembers(state) && votersOf(state).includes(state.config.id);
+  return canVote(state) && votersOf(state).includes(state.config.id);
 }
 
 /** Returns whether this replica is a voter whose broker is not shutting down. */
@@ -166,19 +166,19 @@ export function mayCampaign(state: RaftState): boolean {
  * Returns whether the log has reached `votesFrom`. Before that, the replica may be missing entries that it once
  * acknowledged.
  */
-export function remembers({ config, log }: RaftState): boolean {
+export function canVote({ config, log }: RaftState): boolean {
   return log.lastIndex >= (config.votesFrom ?? 0);
 }
 
 /** Returns whether a quorum of voters is reachable, counting this replica if it is a voter. */
-export function hearsQuorum(state: RaftState): boolean {
-  return hearsQuorumOf(state, votersOf(state));
+export function canReachQuorum(state: RaftState): boolean {
+  return canReachQuorumOf(state, votersOf(state));
 }
 
-export function hearsQuorumOf(state: RaftState, voters: readonly BrokerId[]): boolean {
+export function canReachQuorumOf(state: RaftState, voters: readonly BrokerId[]): boolean {
   if (voters.length === 0) return false;
-  const heard = voters.filter((voter) => voter === state.config.id || state.alive.has(voter));
-  return heard.length >= quorumSize(voters.length);
+  const reachable = voters.filter((voter) => voter === state.config.id || state.alive.has(voter));
+  return reachable.length >= quorumSize(voters.length);
 }
 
 /** Becomes a follower in `term`. `leader` is undefined if the leader is unknown. */
@@ -190,7 +190,7 @@ export function becomeFollower(
 ): void {
   invariant(term >= state.term, 'the term must not decrease (I13)', { term, current: state.term });
   if (term > state.term) {
-    if (state.leader !== undefined) noteDeposed(state, nowMs, state.leader);
+    if (state.leader !== undefined) recordDeposed(state, nowMs, state.leader);
     state.term = term;
     state.votedFor = undefined;
     state.leader = undefined;
@@ -198,10 +198,10 @@ export function becomeFollower(
   }
   state.role = 'follower';
   state.campaign = undefined;
-  if (state.leadership !== undefined) refuseReads(state, state.leadership);
+  if (state.leadership !== undefined) rejectReads(state, state.leadership);
   state.leadership = undefined;
   if (leader === undefined) {
-    if (state.leader !== undefined) noteDeposed(state, nowMs, state.leader);
+    if (state.leader !== undefined) recordDeposed(state, nowMs, state.leader);
     state.leader = undefined;
     scheduleCampaign(state, nowMs);
   } else {
@@ -210,9 +210,9 @@ export function becomeFollower(
 }
 
 /** Rejects all pending reads, because a former leader can no longer confirm them. */
-function refuseReads(state: RaftState, { reads }: Leadership): void {
-  for (const { ids } of reads.rounds) state.refusedReads.push(...ids);
-  state.refusedReads.push(...reads.asked);
+function rejectReads(state: RaftState, { reads }: Leadership): void {
+  for (const { ids } of reads.rounds) state.rejectedReads.push(...ids);
+  state.rejectedReads.push(...reads.queued);
 }
 
 function followLeader(state: RaftState, nowMs: number, leader: BrokerId): void {
@@ -257,21 +257,21 @@ export function endLeadership(state: RaftState, nowMs: number, leader: BrokerId,
   if (term > state.endedTerm) state.endedTerm = term;
   if (term !== state.term) return;
   if (state.role === 'follower' && state.leader === undefined && state.awaited === leader) {
-    noteDeposed(state, nowMs, leader);
+    recordDeposed(state, nowMs, leader);
     scheduleCampaign(state, nowMs);
-  } else forgetLeader(state, nowMs);
+  } else clearLeader(state, nowMs);
 }
 
 /** Clears the current leader and schedules a campaign, for example because its link failed or it resigned. */
-export function forgetLeader(state: RaftState, nowMs: number): void {
+export function clearLeader(state: RaftState, nowMs: number): void {
   if (state.role !== 'follower' || state.leader === undefined) return;
-  noteDeposed(state, nowMs, state.leader);
+  recordDeposed(state, nowMs, state.leader);
   state.leader = undefined;
   scheduleCampaign(state, nowMs);
 }
 
 /** Records that a replica lost leadership, so that it ranks last until its cool-down expires. */
-export function noteDeposed(state: RaftState, nowMs: number, id: BrokerId): void {
+export function recordDeposed(state: RaftState, nowMs: number, id: BrokerId): void {
   state.deposed = { id, untilMs: nowMs + state.config.tuning.deposedCooldownMs };
 }
 
@@ -285,7 +285,7 @@ export function noteDeposed(state: RaftState, nowMs: number, id: BrokerId): void
  */
 export function scheduleCampaign(state: RaftState, nowMs: number): void {
   state.awaited = undefined;
-  if (!mayCampaign(state) || !hearsQuorum(state)) {
+  if (!mayCampaign(state) || !canReachQuorum(state)) {
     state.electionDeadlineMs = Infinity;
     return;
   }
@@ -310,8 +310,8 @@ export function scheduleFirstCampaign(state: RaftState, nowMs: number): void {
   const voters = votersOf(state);
   const [preferred] = voters;
   if (voters.length === 1 || (state.term === 0 && preferred === id)) return;
-  const newborn = state.term === 0 && preferred !== undefined && state.alive.has(preferred);
-  state.electionDeadlineMs += newborn ? tuning.electionTimeoutMsMax : tuning.leaderDiscoveryMs;
+  const awaitsPreferred = state.term === 0 && preferred !== undefined && state.alive.has(preferred);
+  state.electionDeadlineMs += awaitsPreferred ? tuning.electionTimeoutMsMax : tuning.leaderDiscoveryMs;
 }
 
 /**

@@ -59,12 +59,12 @@ export class Terms {
   }
 
   /** Removes the terms of the entries at `index` and above. */
-  cutFrom(index: LogIndex): void {
+  truncateFrom(index: LogIndex): void {
     while ((this.#runs.at(-1)?.first ?? -1) >= index) this.#runs.pop();
   }
 
   /** Makes `index` the base index and discards earlier runs. */
-  beginAfter(index: LogIndex, term: Term): void {
+  compactTo(index: LogIndex, term: Term): void {
     this.#runs = [{ term, first: index }, ...this.#runs.filter((run) => run.first > index)];
   }
 

@@ -3,7 +3,7 @@
 import { failCampaign, startCampaign, startPreVote } from './election.js';
 import { retransmit } from './leader.js';
 import { resign } from './resign.js';
-import { forgetLeader, mayCampaign, type RaftState } from './state.js';
+import { clearLeader, mayCampaign, type RaftState } from './state.js';
 import { expireTransfer } from './transfer.js';
 
 /** Runs the timers that have expired at `nowMs`. */
@@ -18,7 +18,7 @@ export function tick(state: RaftState, nowMs: number): void {
     return;
   }
   if (state.electionDeadlineMs > nowMs) return;
-  if (state.leader !== undefined) forgetLeader(state, nowMs);
+  if (state.leader !== undefined) clearLeader(state, nowMs);
   else if (state.role !== 'follower') failCampaign(state, nowMs);
   // A new group skips the pre-vote, because there is no leader to disrupt before term 1.
   else if (mayCampaign(state) && state.term === 0) startCampaign(state, nowMs, false);

@@ -10,9 +10,11 @@ import type { TransferCause } from './messages.js';
 import type { BrokerId, Term } from './types.js';
 
 /** Reason for rejecting a leadership transfer. */
-export type TransferRefusal = 'notLeader' | 'alreadyTransferring' | 'targetNotEligible';
+export type TransferRejection = 'notLeader' | 'alreadyTransferring' | 'targetNotEligible';
 
-export type TransferResult = { readonly ok: true } | { readonly ok: false; readonly reason: TransferRefusal };
+export type TransferResult =
+  | { readonly ok: true }
+  | { readonly ok: false; readonly reason: TransferRejection };
 
 /** Starts a leadership transfer. If `target` is undefined, chooses the best live follower. */
 export function startTransfer(
@@ -26,7 +28,7 @@ export function startTransfer(
   if (leadership === undefined) return { ok: false, reason: 'notLeader' };
   if (leadership.transfer !== undefined) return { ok: false, reason: 'alreadyTransferring' };
   const chosen = target ?? bestFollower(state, nowMs);
-  if (chosen === undefined || !isCandidate(state, chosen)) {
+  if (chosen === undefined || !isEligibleTarget(state, chosen)) {
     return { ok: false, reason: 'targetNotEligible' };
   }
   leadership.transfer = {
@@ -55,7 +57,7 @@ export function advanceTransfer(state: RaftState, nowMs: number): void {
     transfer.deadlineMs = nowMs + transfer.maxBlockMs;
   }
   if (transfer.blocked && !transfer.timeoutNowSent && progress.match === state.log.lastIndex) {
-    orderCampaign(state, nowMs, transfer);
+    sendTimeoutNow(state, nowMs, transfer);
   }
 }
 
@@ -64,7 +66,8 @@ export function expireTransfer(state: RaftState, nowMs: number): void {
   const { leadership } = state;
   const transfer = leadership?.transfer;
   if (leadership === undefined || transfer === undefined) return;
-  if (transfer.deadlineMs <= nowMs || !isCandidate(state, transfer.target)) leadership.transfer = undefined;
+  if (transfer.deadlineMs <= nowMs || !isEligibleTarget(state, transfer.target))
+    leadership.transfer = undefined;
 }
 
 /**
@@ -72,7 +75,7 @@ export function expireTransfer(state: RaftState, nowMs: number): void {
  *
  * @param isLeaving Whether the target's broker is shutting down. If so, it is excluded from later transfers.
  */
-export function transferRefused(state: RaftState, target: BrokerId, term: Term, isLeaving: boolean): void {
+export function transferRejected(state: RaftState, target: BrokerId, term: Term, isLeaving: boolean): void {
   const { leadership } = state;
   if (leadership === undefined || state.term !== term) return;
   if (isLeaving) leadership.leaving.add(target);
@@ -80,12 +83,12 @@ export function transferRefused(state: RaftState, target: BrokerId, term: Term, 
 }
 
 /** Returns whether a broker can be a transfer target: another live voter that is not shutting down. */
-function isCandidate(state: RaftState, id: BrokerId): boolean {
+function isEligibleTarget(state: RaftState, id: BrokerId): boolean {
   if (id === state.config.id || state.leadership?.leaving.has(id) === true) return false;
   return votersOf(state).includes(id) && state.alive.has(id);
 }
 
-function orderCampaign(state: RaftState, nowMs: number, transfer: Transfer): void {
+function sendTimeoutNow(state: RaftState, nowMs: number, transfer: Transfer): void {
   transfer.timeoutNowSent = true;
   state.messages.push({
     kind: 'timeoutNow',
@@ -106,7 +109,7 @@ export function bestFollower(state: RaftState, nowMs: number): BrokerId | undefi
   let best: { readonly id: BrokerId; readonly score: readonly number[] } | undefined;
   for (const id of votersOf(state)) {
     const match = leadership?.progress.get(id)?.match;
-    if (match === undefined || !isCandidate(state, id)) continue;
+    if (match === undefined || !isEligibleTarget(state, id)) continue;
     const cooling = deposed?.id === id && deposed.untilMs > nowMs;
     const score = [match >= log.commitIndex ? 1 : 0, cooling ? 0 : 1, match];
     if (best === undefined || isHigher(score, best.score)) best = { id, score };

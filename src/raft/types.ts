@@ -17,7 +17,7 @@ export type LogIndex = number & { readonly [brand]: 'LogIndex' };
 export type BrokerId = string;
 
 /** ID of a Raft group. Group 0 is the metadata group, and partitions are numbered from 1. IDs are never reused. */
-export type GroupId = number & { readonly [brand]: 'GroupId' };
+export type RaftGroupId = number & { readonly [brand]: 'GroupId' };
 
 /** Highest term that fits in the int32 wire format. */
 export const TERM_MAX = INT32_MAX;
@@ -32,9 +32,9 @@ export function asLogIndex(value: number): LogIndex {
   return value as LogIndex;
 }
 
-export function asGroupId(value: number): GroupId {
+export function asRaftGroupId(value: number): RaftGroupId {
   invariant(Number.isSafeInteger(value) && value >= 0, 'Raft group ID out of range', { value });
-  return value as GroupId;
+  return value as RaftGroupId;
 }
 
 /**

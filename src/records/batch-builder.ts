@@ -11,16 +11,16 @@ const INITIAL_BYTES = 4096;
 const GROWTH_FACTOR = 4;
 
 /** Allocator for batch buffers. */
-export interface BatchMemory {
+export interface BatchAllocator {
   /** Returns a buffer of exactly `sizeBytes`. Its contents are unspecified. */
-  take(sizeBytes: number): Uint8Array;
+  allocate(sizeBytes: number): Uint8Array;
   /** Returns a buffer to the allocator. The buffer must no longer be in use. */
-  giveBack(block: Uint8Array): void;
+  free(block: Uint8Array): void;
 }
 
-const FRESH_MEMORY: BatchMemory = {
-  take: (sizeBytes) => new Uint8Array(sizeBytes),
-  giveBack: () => undefined,
+const UNPOOLED_ALLOCATOR: BatchAllocator = {
+  allocate: (sizeBytes) => new Uint8Array(sizeBytes),
+  free: () => undefined,
 };
 
 const EMPTY = new Uint8Array(0);
@@ -29,7 +29,7 @@ const EMPTY = new Uint8Array(0);
 export class BatchBuilder {
   readonly #bytesMax: number;
   readonly #recordsMax: number;
-  readonly #memory: BatchMemory;
+  readonly #allocator: BatchAllocator;
   #bytes: Uint8Array;
   #sizeBytes = BATCH_HEADER_BYTES;
   #recordCount = 0;
@@ -37,11 +37,11 @@ export class BatchBuilder {
   #maxTimestampMs = -1;
 
   /** The limits do not apply to the first record, which may be larger than `bytesMax`. */
-  constructor(bytesMax: number, recordsMax: number, memory = FRESH_MEMORY) {
+  constructor(bytesMax: number, recordsMax: number, allocator = UNPOOLED_ALLOCATOR) {
     this.#bytesMax = bytesMax;
     this.#recordsMax = recordsMax;
-    this.#memory = memory;
-    this.#bytes = memory.take(Math.min(INITIAL_BYTES, bytesMax));
+    this.#allocator = allocator;
+    this.#bytes = allocator.allocate(Math.min(INITIAL_BYTES, bytesMax));
   }
 
   /** Size of the batch, including the header. */
@@ -93,7 +93,7 @@ export class BatchBuilder {
   ): Uint8Array {
     invariant(this.#recordCount > 0, 'a record batch must have at least one record');
     const batch =
-      compressed === undefined ? this.#bytes.subarray(0, this.#sizeBytes) : around(compressed.body);
+      compressed === undefined ? this.#bytes.subarray(0, this.#sizeBytes) : withHeaderSpace(compressed.body);
     writeBatchHeader(batch, {
       recordCount: this.#recordCount,
       baseTimestampMs: this.#baseTimestampMs,
@@ -109,7 +109,7 @@ export class BatchBuilder {
    * afterwards.
    */
   release(): void {
-    this.#memory.giveBack(this.#bytes);
+    this.#allocator.free(this.#bytes);
     this.#bytes = EMPTY;
   }
 
@@ -117,14 +117,14 @@ export class BatchBuilder {
     if (sizeBytes <= this.#bytes.length) return;
     let length = this.#bytes.length;
     while (length < sizeBytes && length < this.#bytesMax) length *= GROWTH_FACTOR;
-    const larger = this.#memory.take(Math.max(Math.min(length, this.#bytesMax), sizeBytes));
+    const larger = this.#allocator.allocate(Math.max(Math.min(length, this.#bytesMax), sizeBytes));
     larger.set(this.#bytes.subarray(0, this.#sizeBytes));
-    this.#memory.giveBack(this.#bytes);
+    this.#allocator.free(this.#bytes);
     this.#bytes = larger;
   }
 }
 
-function around(body: Uint8Array): Uint8Array {
+function withHeaderSpace(body: Uint8Array): Uint8Array {
   const batch = new Uint8Array(BATCH_HEADER_BYTES + body.length);
   batch.set(body, BATCH_HEADER_BYTES);
   return batch;

@@ -6,7 +6,7 @@ import {
   BATCH_HEADER_BYTES,
   BATCH_MAGIC,
   hasLogAppendTime,
-  lacksRecords,
+  hasOffsetGaps,
   readBatchHeader,
   type BatchHeader,
 } from './batch-header.js';
@@ -35,7 +35,7 @@ export function decodeRecordBatch(
 ): StoredRecord[] {
   const header = readableHeader(batch);
   const firstDelta = Math.max(0, (fromOffset ?? header.baseOffset) - header.baseOffset);
-  const isDense = !lacksRecords(header);
+  const isDense = !hasOffsetGaps(header);
   const records: StoredRecord[] = [];
   const walk = new RecordWalk(batch);
   try {

@@ -79,9 +79,9 @@ export function encodeRecordBatch(
 export function stampProducer(batch: Uint8Array, producer: BatchProducer): void {
   const { id, epoch, baseSequence } = producer;
   const isNone = id === -1 && epoch === -1 && baseSequence === -1;
-  const isWhole =
+  const isInRange =
     id >= 0 && epoch >= 0 && epoch <= INT16_MAX && baseSequence >= 0 && baseSequence <= INT32_MAX;
-  invariant(isNone || isWhole, 'producer ID, epoch or sequence number out of range', {
+  invariant(isNone || isInRange, 'producer ID, epoch or sequence number out of range', {
     id,
     epoch,
     baseSequence,
@@ -163,7 +163,7 @@ function writeNullable(batch: Uint8Array, position: number, bytes: Uint8Array | 
 }
 
 /** The batch header fields that summarize the records. */
-export interface BatchFacts {
+export interface BatchHeaderFields {
   readonly recordCount: number;
   readonly baseTimestampMs: number;
   readonly maxTimestampMs: number;
@@ -174,7 +174,7 @@ export interface BatchFacts {
 /** Writes the batch header, except for the producer fields and the checksum, which `stampProducer` writes. */
 export function writeBatchHeader(
   batch: Uint8Array,
-  { recordCount, baseTimestampMs, maxTimestampMs, attributes = 0 }: BatchFacts,
+  { recordCount, baseTimestampMs, maxTimestampMs, attributes = 0 }: BatchHeaderFields,
 ): void {
   const view = viewOf(batch);
   writeInt64(view, BATCH_FIELD.BASE_OFFSET, 0);

@@ -94,7 +94,7 @@ export function endOffsetOf({
 }
 
 /** Returns whether log compaction has removed records from the batch, leaving gaps in its offsets. */
-export function lacksRecords({
+export function hasOffsetGaps({
   lastOffsetDelta,
   recordCount,
 }: Pick<BatchHeader, 'lastOffsetDelta' | 'recordCount'>): boolean {

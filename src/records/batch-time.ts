@@ -4,7 +4,7 @@ import {
   type BatchHeader,
   endOffsetOf,
   hasLogAppendTime,
-  lacksRecords,
+  hasOffsetGaps,
   readBatchHeader,
 } from './batch-header.js';
 import { asOffset, type Offset } from './offset.js';
@@ -51,7 +51,7 @@ export function firstRecordAtTime(
  * @throws MalformedBytesError if the records are malformed. Earlier releases stored compressed batches without
  * validating them.
  */
-export function firstUnpackedAtTime(
+export function firstDecompressedAtTime(
   batch: Uint8Array,
   records: Uint8Array,
   fromOffset: Offset,
@@ -61,7 +61,7 @@ export function firstUnpackedAtTime(
 }
 
 /** Returns whether the batch must be decompressed to read its record timestamps. */
-export function hasHiddenTimes(batch: Uint8Array): boolean {
+export function hasCompressedTimestamps(batch: Uint8Array): boolean {
   const header = readBatchHeader(batch);
   return header.compression !== 0 && !hasLogAppendTime(header);
 }
@@ -73,7 +73,7 @@ function firstOf(
   timestampMs: number,
 ): TimedOffset | undefined {
   const { baseOffset, recordCount, baseTimestampMs } = header;
-  const isDense = !lacksRecords(header);
+  const isDense = !hasOffsetGaps(header);
   for (let nth = 0; nth < recordCount; nth++) {
     walk.skim();
     const delta = isDense ? nth : walk.offsetDelta;

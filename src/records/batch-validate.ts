@@ -22,7 +22,7 @@ const CODEC_MAX = 4;
 const HEADERS_MAX = 2 ** 19;
 
 /** Maximum number of keyless records listed in an error. */
-const NAMED_MAX = 1_000;
+const KEYLESS_REPORTED_MAX = 1_000;
 
 /** Limits that a record batch must satisfy. */
 export interface RecordBatchLimits {
@@ -36,7 +36,7 @@ export interface RecordBatchLimits {
 /**
  * A validation failure. `reason` is an error table reason, and `metadata` holds the values that caused the failure.
  */
-export interface RecordBatchRefusal {
+export interface RecordBatchRejection {
   readonly ok: false;
   readonly reason: 'CORRUPT_RECORD_BATCH' | 'UNSUPPORTED_RECORD_BATCH' | 'RECORD_BATCH_TOO_LARGE';
   readonly message: string;
@@ -44,17 +44,17 @@ export interface RecordBatchRefusal {
 }
 
 /** The result of successfully validating the records of a batch. */
-export interface RecordsVerdict {
+export interface ValidatedRecords {
   readonly ok: true;
   /** The highest record timestamp, or -1 if there is none. It can differ from the value in the batch header. */
   readonly maxTimestampMs: number;
 }
 
-export interface AcceptedBatch extends RecordsVerdict, Pick<RecordBatchLimits, 'needsKeys'> {
+export interface AcceptedBatch extends ValidatedRecords, Pick<RecordBatchLimits, 'needsKeys'> {
   readonly header: BatchHeader;
 }
 
-export type RecordBatchVerdict = AcceptedBatch | RecordBatchRefusal;
+export type RecordBatchValidation = AcceptedBatch | RecordBatchRejection;
 
 /**
  * Validates that `batch` is exactly one complete Kafka v2 batch without transactional or control records. Checks
@@ -63,9 +63,9 @@ export type RecordBatchVerdict = AcceptedBatch | RecordBatchRefusal;
  *
  * The records of a compressed batch are not checked. Decompress them and call `validateRecords`.
  */
-export function validateRecordBatch(batch: Uint8Array, limits: RecordBatchLimits): RecordBatchVerdict {
+export function validateRecordBatch(batch: Uint8Array, limits: RecordBatchLimits): RecordBatchValidation {
   if (batch.length > limits.batchBytesMax) {
-    return refuse('RECORD_BATCH_TOO_LARGE', 'the record batch exceeds the maximum batch size', {
+    return reject('RECORD_BATCH_TOO_LARGE', 'the record batch exceeds the maximum batch size', {
       size_bytes: batch.length,
       limit_bytes: limits.batchBytesMax,
     });
@@ -74,28 +74,28 @@ export function validateRecordBatch(batch: Uint8Array, limits: RecordBatchLimits
     return corrupt('the record batch is shorter than its header', { size_bytes: batch.length });
   }
   const header = readBatchHeader(batch);
-  const refusal =
-    refuseEnvelope(batch, header) ??
-    refuseFeatures(header.attributes) ??
-    refuseProducer(header) ??
-    refuseCounts(header, limits) ??
-    refuseTimestamps(header);
-  if (refusal !== undefined) return refusal;
+  const rejection =
+    checkEnvelope(batch, header) ??
+    checkBatchAttributes(header.attributes) ??
+    checkProducer(header) ??
+    checkCounts(header, limits) ??
+    checkTimestamps(header);
+  if (rejection !== undefined) return rejection;
   const { needsKeys } = limits;
   if (header.compression !== 0) {
     // Estimate the maximum timestamp from the header. The base timestamp is the first record's timestamp.
     const maxTimestampMs = Math.max(header.baseTimestampMs, header.maxTimestampMs);
     return { ok: true, header, needsKeys, maxTimestampMs };
   }
-  const verdict = validateRecords(batch, header, BATCH_HEADER_BYTES, needsKeys);
-  return verdict.ok ? { ok: true, header, needsKeys, maxTimestampMs: verdict.maxTimestampMs } : verdict;
+  const result = validateRecords(batch, header, BATCH_HEADER_BYTES, needsKeys);
+  return result.ok ? { ok: true, header, needsKeys, maxTimestampMs: result.maxTimestampMs } : result;
 }
 
 /**
  * Checks the magic byte, length and checksum. The magic byte comes first because the other field positions depend
  * on it.
  */
-function refuseEnvelope(batch: Uint8Array, header: BatchHeader): RecordBatchRefusal | undefined {
+function checkEnvelope(batch: Uint8Array, header: BatchHeader): RecordBatchRejection | undefined {
   if (header.magic !== BATCH_MAGIC) {
     return unsupported('the record batch is not in message format v2 (magic 2)', { magic: header.magic });
   }
@@ -113,7 +113,7 @@ function refuseEnvelope(batch: Uint8Array, header: BatchHeader): RecordBatchRefu
 }
 
 /** Rejects a batch whose attributes require a feature that this release does not support. */
-export function refuseFeatures(attributes: number): RecordBatchRefusal | undefined {
+export function checkBatchAttributes(attributes: number): RecordBatchRejection | undefined {
   const compression = attributes & BATCH_ATTRIBUTE.COMPRESSION_MASK;
   if (compression > CODEC_MAX) {
     return unsupported('the record batch uses an unsupported compression codec', { compression });
@@ -131,7 +131,7 @@ export function refuseFeatures(attributes: number): RecordBatchRefusal | undefin
 }
 
 /** Checks the producer fields. As in Kafka, the epoch and sequence number are ignored if the producer ID is -1. */
-function refuseProducer(header: BatchHeader): RecordBatchRefusal | undefined {
+function checkProducer(header: BatchHeader): RecordBatchRejection | undefined {
   const { producerId, producerEpoch, baseSequence } = header;
   if (producerId === -1) return undefined;
   if (Number.isSafeInteger(producerId) && producerId >= 0 && producerEpoch >= 0 && baseSequence >= 0) {
@@ -144,7 +144,7 @@ function refuseProducer(header: BatchHeader): RecordBatchRefusal | undefined {
   });
 }
 
-function refuseCounts(header: BatchHeader, limits: RecordBatchLimits): RecordBatchRefusal | undefined {
+function checkCounts(header: BatchHeader, limits: RecordBatchLimits): RecordBatchRejection | undefined {
   const { recordCount, lastOffsetDelta } = header;
   if (recordCount < 1) return corrupt('the record batch has no records', { record_count: recordCount });
   if (lastOffsetDelta !== recordCount - 1) {
@@ -154,7 +154,7 @@ function refuseCounts(header: BatchHeader, limits: RecordBatchLimits): RecordBat
     });
   }
   if (recordCount > limits.recordsMax) {
-    return refuse('RECORD_BATCH_TOO_LARGE', 'the record batch exceeds the maximum record count', {
+    return reject('RECORD_BATCH_TOO_LARGE', 'the record batch exceeds the maximum record count', {
       record_count: recordCount,
       limit_records: limits.recordsMax,
     });
@@ -162,7 +162,7 @@ function refuseCounts(header: BatchHeader, limits: RecordBatchLimits): RecordBat
   return undefined;
 }
 
-function refuseTimestamps(header: BatchHeader): RecordBatchRefusal | undefined {
+function checkTimestamps(header: BatchHeader): RecordBatchRejection | undefined {
   const { baseTimestampMs, maxTimestampMs } = header;
   if (isTimestamp(baseTimestampMs) && isTimestamp(maxTimestampMs)) return undefined;
   return corrupt('a timestamp of the record batch is out of range', {
@@ -177,7 +177,7 @@ export function validateRecords(
   header: BatchHeader,
   start = 0,
   needsKeys = false,
-): RecordsVerdict | RecordBatchRefusal {
+): ValidatedRecords | RecordBatchRejection {
   const { recordCount, baseTimestampMs } = header;
   const keyless: number[] = [];
   const walk = new RecordWalk(records, start);
@@ -202,7 +202,7 @@ export function validateRecords(
         offset_delta: walk.offsetDelta,
       });
     }
-    if (needsKeys && walk.keySize === NULL_SIZE && keyless.length < NAMED_MAX) keyless.push(nth);
+    if (needsKeys && walk.keySize === NULL_SIZE && keyless.length < KEYLESS_REPORTED_MAX) keyless.push(nth);
     const timestampMs = baseTimestampMs + walk.timestampDeltaMs;
     if (!isTimestamp(timestampMs)) {
       return corrupt('the timestamp of a record is out of range', { record: nth });
@@ -222,8 +222,8 @@ export function validateRecords(
   return { ok: true, maxTimestampMs };
 }
 
-function tooManyHeaders(headers: number): RecordBatchRefusal {
-  return refuse('RECORD_BATCH_TOO_LARGE', 'the record batch exceeds the maximum number of record headers', {
+function tooManyHeaders(headers: number): RecordBatchRejection {
+  return reject('RECORD_BATCH_TOO_LARGE', 'the record batch exceeds the maximum number of record headers', {
     headers,
     limit_headers: HEADERS_MAX,
   });
@@ -234,17 +234,21 @@ function isTimestamp(timestampMs: number): boolean {
   return Number.isSafeInteger(timestampMs) && timestampMs >= -1;
 }
 
-type Facts = Readonly<Record<string, number | string>>;
+type Details = Readonly<Record<string, number | string>>;
 
-function corrupt(message: string, facts: Facts): RecordBatchRefusal {
-  return refuse('CORRUPT_RECORD_BATCH', message, facts);
+function corrupt(message: string, details: Details): RecordBatchRejection {
+  return reject('CORRUPT_RECORD_BATCH', message, details);
 }
 
-function unsupported(message: string, facts: Facts): RecordBatchRefusal {
-  return refuse('UNSUPPORTED_RECORD_BATCH', message, facts);
+function unsupported(message: string, details: Details): RecordBatchRejection {
+  return reject('UNSUPPORTED_RECORD_BATCH', message, details);
 }
 
-function refuse(reason: RecordBatchRefusal['reason'], message: string, facts: Facts): RecordBatchRefusal {
-  const metadata = Object.fromEntries(Object.entries(facts).map(([name, fact]) => [name, String(fact)]));
+function reject(
+  reason: RecordBatchRejection['reason'],
+  message: string,
+  details: Details,
+): RecordBatchRejection {
+  const metadata = Object.fromEntries(Object.entries(details).map(([name, fact]) => [name, String(fact)]));
   return { ok: false, reason, message, metadata };
 }

@@ -69,7 +69,7 @@ export function adaptBidi<Req, Res>(
       await handler(stream);
     };
     start().catch((error: unknown) => {
-      stream.close(toClientError(error, options.onDefect));
+      stream.close(toClientError(error, options.onInternalError));
     });
   };
 }
@@ -97,11 +97,11 @@ class ServerStream<Req, Res> implements BidiStream<Req, Res> {
     // After a cancellation, grpc-js calls no write callback and emits no 'drain' event (grpc-node #2385), so
     // 'cancelled' is the only notification. It is also emitted after a normal close, when `#end` has no effect.
     call.on('cancelled', () => {
-      this.#lose('the client cancelled the stream or its connection was lost');
+      this.#onDisconnected('the client cancelled the stream or its connection was lost');
     });
     // An 'error' event without a listener would crash the process, and `close()` emits one intentionally.
     call.on('error', (error: Error) => {
-      if (!this.#closed) this.#lose(error.message);
+      if (!this.#closed) this.#onDisconnected(error.message);
     });
   }
 
@@ -165,7 +165,7 @@ class ServerStream<Req, Res> implements BidiStream<Req, Res> {
   }
 
   /** Ends the stream with CONNECTION_LOST after the client has cancelled or disconnected. */
-  #lose(text: string): void {
+  #onDisconnected(text: string): void {
     this.#closed = true;
     this.#end(new BellwetherError('CONNECTION_LOST', text));
   }
@@ -188,7 +188,7 @@ class ServerStream<Req, Res> implements BidiStream<Req, Res> {
     try {
       listener();
     } catch (error) {
-      this.close(toClientError(error, this.#options.onDefect));
+      this.close(toClientError(error, this.#options.onInternalError));
     }
   }
 }

@@ -7,7 +7,7 @@ import { checkRequest } from './bounded-request.js';
 import { callerOf, checkListener, type GrpcCaller } from './caller.js';
 
 /** The server side of a response stream. It ends when the handler closes it or the client disconnects. */
-export interface AnswerStream<Res> {
+export interface ResponseStream<Res> {
   readonly caller: GrpcCaller;
   /** Whether the stream has ended for any reason. */
   readonly isClosed: boolean;
@@ -36,23 +36,23 @@ export interface AnswerStream<Res> {
  * sent to the client unchanged. Any other error is passed to `onInternalError` and sent as INTERNAL.
  */
 export function adaptServerStream<Req, Res>(
-  handler: (request: Req, stream: AnswerStream<Res>) => void | Promise<void>,
+  handler: (request: Req, stream: ResponseStream<Res>) => void | Promise<void>,
   options: AdapterOptions,
 ): handleServerStreamingCall<Req, Res> {
   return (call) => {
-    const stream = new GrpcAnswerStream(call, options);
+    const stream = new GrpcResponseStream(call, options);
     const start = async (): Promise<void> => {
       checkListener(call, options);
       checkRequest(call.request);
       await handler(call.request, stream);
     };
     start().catch((error: unknown) => {
-      stream.close(toClientError(error, options.onDefect));
+      stream.close(toClientError(error, options.onInternalError));
     });
   };
 }
 
-class GrpcAnswerStream<Req, Res> implements AnswerStream<Res> {
+class GrpcResponseStream<Req, Res> implements ResponseStream<Res> {
   readonly caller: GrpcCaller;
   readonly #call: ServerWritableStream<Req, Res>;
   readonly #options: AdapterOptions;
@@ -116,7 +116,7 @@ class GrpcAnswerStream<Req, Res> implements AnswerStream<Res> {
     try {
       act();
     } catch (error) {
-      this.close(toClientError(error, this.#options.onDefect));
+      this.close(toClientError(error, this.#options.onInternalError));
     }
   }
 

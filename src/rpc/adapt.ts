@@ -15,7 +15,7 @@ import { callerOf, type CallerOptions, checkListener, type GrpcCaller } from './
 /**
  * How long before the client's deadline the broker times out a request, so that its error response arrives in time.
  */
-const ANSWER_MARGIN_MS = 20;
+const DEADLINE_MARGIN_MS = 20;
 
 /**
  * The methods of a generated `XServer` type without its index signature, so that a misspelled method name is a
@@ -26,7 +26,7 @@ export type ServiceHandlers<S> = { [K in keyof S as string extends K ? never : K
 /**
  * Callback for internal errors, that is, any error other than a `BellwetherError`. It should log the stack trace.
  */
-export type OnDefect = (error: unknown) => void;
+export type OnInternalError = (error: unknown) => void;
 
 /** Handles one unary method. `options` can be passed directly to a service operation. */
 export type UnaryHandler<Req, Res> = (
@@ -36,26 +36,26 @@ export type UnaryHandler<Req, Res> = (
 ) => Promise<Res>;
 
 export interface AdapterOptions extends CallerOptions {
-  readonly onDefect: OnDefect;
+  readonly onInternalError: OnInternalError;
   /**
    * Transforms an error before it is sent to the clients of this listener. By default, errors are sent unchanged.
    */
-  readonly told?: ((error: BellwetherError) => BellwetherError) | undefined;
+  readonly mapError?: ((error: BellwetherError) => BellwetherError) | undefined;
 }
 
 /**
  * Returns the error to send to the client. A `BellwetherError` is returned unchanged. Any other error is reported
  * to `onInternalError` and replaced by an INTERNAL error without details.
  */
-export function toClientError(error: unknown, onDefect: OnDefect): BellwetherError {
+export function toClientError(error: unknown, onInternalError: OnInternalError): BellwetherError {
   if (error instanceof BellwetherError) return error;
-  onDefect(error);
+  onInternalError(error);
   return new BellwetherError('INTERNAL', 'internal broker error; see the broker log for details');
 }
 
 /** Converts an error to the gRPC status of a call. */
-export function statusOf(error: BellwetherError, { told }: AdapterOptions): WireError {
-  return toServiceError(told?.(error) ?? error);
+export function statusOf(error: BellwetherError, { mapError }: AdapterOptions): WireError {
+  return toServiceError(mapError?.(error) ?? error);
 }
 
 /**
@@ -71,27 +71,27 @@ export function adaptUnary<Req, Res>(
 ): handleUnaryCall<Req, Res> {
   return (call, callback) => {
     const cancellation = new AbortController();
-    let answered = false;
+    let responded = false;
     // grpc-js emits 'cancelled' at the end of every call, even one that has received its response.
     call.on('cancelled', () => {
-      if (!answered) cancellation.abort();
+      if (!responded) cancellation.abort();
     });
 
-    const answer = (send: () => void): void => {
+    const respond = (send: () => void): void => {
       if (cancellation.signal.aborted) return;
-      answered = true;
+      responded = true;
       send();
     };
     const fail = (error: unknown): void => {
-      if (isEchoOfAbort(error, cancellation.signal)) return;
-      const clientError = toClientError(error, options.onDefect);
-      answer(() => {
+      if (isAbortError(error, cancellation.signal)) return;
+      const clientError = toClientError(error, options.onInternalError);
+      respond(() => {
         callback(statusOf(clientError, options));
       });
     };
 
     invoke(handler, call, cancellation.signal, options).then((response) => {
-      answer(() => {
+      respond(() => {
         callback(null, response);
       });
     }, fail);
@@ -123,14 +123,14 @@ async function invoke<Req, Res>(
 export function callTimeoutMs(remainingMs: number): number {
   if (remainingMs === Infinity) return LIMITS.defaultTimeoutMs;
   const leftMs = Math.max(0, remainingMs);
-  const marginMs = Math.min(ANSWER_MARGIN_MS, leftMs / 10);
+  const marginMs = Math.min(DEADLINE_MARGIN_MS, leftMs / 10);
   return Math.max(1, Math.min(leftMs, LIMITS.timeoutMsMax) - marginMs);
 }
 
 /**
  * Returns whether an error resulted from aborting `signal`. Such an error is expected and is not an internal error.
  */
-function isEchoOfAbort(error: unknown, signal: AbortSignal): boolean {
+function isAbortError(error: unknown, signal: AbortSignal): boolean {
   if (!signal.aborted) return false;
   return error === signal.reason || (error instanceof Error && error.name === 'AbortError');
 }

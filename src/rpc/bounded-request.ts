@@ -16,15 +16,15 @@ export const REQUEST_FIELDS_MAX = 250_000;
 const COUNTED_BYTES_MIN = 2 * REQUEST_FIELDS_MAX;
 
 /** A tree of the field numbers that contain nested messages. */
-export interface Parts {
-  readonly [field: number]: Parts;
+export interface NestedFields {
+  readonly [field: number]: NestedFields;
 }
 
 /**
  * The nested message fields of each client request, by method path. Fields of nested messages count toward the
  * limit.
  */
-export const REQUEST_PARTS: Readonly<Record<string, Parts>> = {
+export const REQUEST_NESTED_FIELDS: Readonly<Record<string, NestedFields>> = {
   '/bellwether.v1.AdminService/AlterTopicConfig': { 2: {} },
   '/bellwether.v1.AdminService/CreateTopic': { 4: {} },
   '/bellwether.v1.LogService/Produce': { 4: { 4: {} } },
@@ -38,7 +38,7 @@ export const REQUEST_PARTS: Readonly<Record<string, Parts>> = {
  * Path prefix of the inter-broker methods. Their streams are exempt from the limit because one message can cover
  * thousands of Raft groups.
  */
-const BETWEEN_BROKERS = '/bellwether.raft.';
+const INTER_BROKER_PATH_PREFIX = '/bellwether.raft.';
 
 const WIRE = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const;
 
@@ -49,14 +49,14 @@ export function boundedService<S extends ServiceDefinition>(definition: S): S {
 }
 
 function bounded<Req, Res>(method: MethodDefinition<Req, Res>): MethodDefinition<Req, Res> {
-  if (method.requestStream && method.path.startsWith(BETWEEN_BROKERS)) return method;
-  const parts = REQUEST_PARTS[method.path];
+  if (method.requestStream && method.path.startsWith(INTER_BROKER_PATH_PREFIX)) return method;
+  const nested = REQUEST_NESTED_FIELDS[method.path];
   return {
     ...method,
     // grpc-js would report an exception from the deserializer as INTERNAL. Return the error instead, and let the
     // adapter throw it in `checkRequest`.
     requestDeserialize: (bytes) =>
-      bytes.length > COUNTED_BYTES_MIN && countFields(bytes, REQUEST_FIELDS_MAX, parts) > REQUEST_FIELDS_MAX
+      bytes.length > COUNTED_BYTES_MIN && countFields(bytes, REQUEST_FIELDS_MAX, nested) > REQUEST_FIELDS_MAX
         ? (tooManyFields() as Req)
         : method.requestDeserialize(bytes),
   };
@@ -82,7 +82,7 @@ export function checkRequest(request: unknown): void {
  * Counts the fields of a protobuf message, including those of the nested messages listed in `nested`. Stops when
  * the count exceeds `max`, or at malformed bytes, which the decoder rejects later.
  */
-function countFields(bytes: Uint8Array, max: number, parts: Parts = {}): number {
+function countFields(bytes: Uint8Array, max: number, nested: NestedFields = {}): number {
   let count = 0;
   let at = 0;
   while (at < bytes.length && count <= max) {
@@ -102,7 +102,7 @@ function countFields(bytes: Uint8Array, max: number, parts: Parts = {}): number 
       case WIRE.bytes: {
         const size = varintAt(bytes, at);
         at = size.end + size.value;
-        const inner = parts[tag.value >>> 3];
+        const inner = nested[tag.value >>> 3];
         if (inner !== undefined) count += countFields(bytes.subarray(size.end, at), max - count, inner);
         break;
       }

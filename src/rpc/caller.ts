@@ -27,16 +27,16 @@ export interface CallerOptions {
 }
 
 export function callerOf(call: Call, { isBroker }: CallerOptions = {}): GrpcCaller {
-  const shown = { address: call.getPeer(), ...bearerToken(call) };
+  const caller = { address: call.getPeer(), ...bearerToken(call) };
   const { sslPeerCertificate: certificate } = call.getAuthContext();
-  if (certificate === undefined) return shown;
+  if (certificate === undefined) return caller;
   if (isBroker?.(certificate) === true) {
     const [user] = call.metadata.get(ON_BEHALF_OF);
-    return { ...shown, certificate, ...(user !== undefined && { user: String(user) }) };
+    return { ...caller, certificate, ...(user !== undefined && { user: String(user) }) };
   }
   if (!users.has(certificate)) users.set(certificate, userOf(certificate));
   const user = users.get(certificate);
-  return { ...shown, certificate, ...(user !== undefined && { user }) };
+  return { ...caller, certificate, ...(user !== undefined && { user }) };
 }
 
 /**
@@ -53,7 +53,7 @@ export function checkListener({ metadata }: Pick<Call, 'metadata'>, { isBroker }
 }
 
 /** Caches the peer certificate of each connection, because grpc-js requests it on every call. */
-export function readCertificatesOnce(server: Server): void {
+export function cachePeerCertificates(server: Server): void {
   server.on('secureConnection', (socket) => {
     const certificate = socket.getPeerCertificate(true);
     socket.getPeerCertificate = () => certificate;
@@ -61,9 +61,9 @@ export function readCertificatesOnce(server: Server): void {
 }
 
 /** Interceptor that rejects a call before reading its request if the caller has no trusted certificate. */
-export const onlyTrusted: ServerInterceptor = (_method, call) => {
+export const requireTrustedCertificate: ServerInterceptor = (_method, call) => {
   if (call.getAuthContext().sslPeerCertificate !== undefined) return new ServerInterceptingCall(call);
   const text = 'the inter-broker listener requires a client certificate signed by the cluster CA';
-  const refusal = toServiceError(new BellwetherError('CERTIFICATE_REFUSED', text));
-  return new ServerInterceptingCall(call, { start: () => call.sendStatus(refusal) });
+  const status = toServiceError(new BellwetherError('CERTIFICATE_REFUSED', text));
+  return new ServerInterceptingCall(call, { start: () => call.sendStatus(status) });
 };

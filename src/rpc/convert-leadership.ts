@@ -14,7 +14,7 @@ import {
   type LeadershipReport,
 } from '../cluster/leadership-change.js';
 import type { TransferCause } from '../raft/messages.js';
-import type { BrokerId, GroupId, ResignationCause, Term } from '../raft/types.js';
+import type { BrokerId, RaftGroupId, ResignationCause, Term } from '../raft/types.js';
 import { invalid } from '../service/call/fields.js';
 import { intField, optionalInt } from './fields.js';
 
@@ -77,7 +77,7 @@ export function reportToWire(report: LeadershipReport): WireReport {
  * announcement.
  */
 export function reportFromWire(
-  of: { readonly group: GroupId; readonly term: Term; readonly leader: BrokerId },
+  of: { readonly group: RaftGroupId; readonly term: Term; readonly leader: BrokerId },
   wire: WireReport,
 ): LeadershipReport {
   return {

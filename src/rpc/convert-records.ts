@@ -3,13 +3,13 @@
 import type { Record as WireRecord } from '../../gen/bellwether/v1/types.js';
 import { decodeRecordBatch } from '../records/batch-decode.js';
 import { encodeRecordBatch } from '../records/batch-encode.js';
-import { endOffsetOf, lacksRecords, readBatchHeader } from '../records/batch-header.js';
+import { endOffsetOf, hasOffsetGaps, readBatchHeader } from '../records/batch-header.js';
 import type { StoredRecord } from '../records/log-record.js';
 import { asOffset } from '../records/offset.js';
-import { denseBatches } from '../records/remaining-records.js';
+import { denseBatches } from '../records/batch-rewrite.js';
 import { utf8Size } from '../records/utf8.js';
 import { invalid } from '../service/call/fields.js';
-import { readableBatch, unpackedBatch } from '../wire/unpacked-batch.js';
+import { readableBatch, decompressBatch } from '../wire/decompress-batch.js';
 
 /** Encodes the records as one batch. Records without a timestamp get `nowMs`. */
 export function encodeRecords(records: readonly WireRecord[], nowMs: number): Uint8Array {
@@ -32,14 +32,14 @@ export function encodeRecords(records: readonly WireRecord[], nowMs: number): Ui
  * Maximum uncompressed record bytes in one response. The first record is returned even if it exceeds the limit.
  * With a 1 MiB record added, a response still fits the default 4 MiB receive limit of gRPC clients.
  */
-const ANSWER_BYTES_MAX = 2 * 1024 * 1024;
+const RESPONSE_BYTES_MAX = 2 * 1024 * 1024;
 
 /** Maximum protobuf encoding overhead per record and per record header, in bytes. */
 const RECORD_OVERHEAD_BYTES = 48;
 const HEADER_OVERHEAD_BYTES = 16;
 
 /** Decoded records and the next offset to fetch. */
-interface Found<R> {
+interface DecodedRecords<R> {
   readonly records: R[];
   readonly nextOffset: number;
 }
@@ -49,7 +49,7 @@ export function decodeBatches(
   batches: readonly Uint8Array[],
   offset: number,
   recordsMax: number,
-): Found<WireRecord> {
+): DecodedRecords<WireRecord> {
   const { records, nextOffset } = recordsFrom(batches, offset, recordsMax);
   return {
     records: records.map((record) => ({
@@ -67,15 +67,15 @@ function recordsFrom(
   batches: readonly Uint8Array[],
   offset: number,
   recordsMax: number,
-): Found<StoredRecord> {
+): DecodedRecords<StoredRecord> {
   const records: StoredRecord[] = [];
   let nextOffset = offset;
   let bytes = 0;
   for (const batch of batches) {
     const left = recordsMax - records.length;
-    for (const record of decodeRecordBatch(unpackedBatch(batch), asOffset(offset), left)) {
+    for (const record of decodeRecordBatch(decompressBatch(batch), asOffset(offset), left)) {
       bytes += sizeOf(record);
-      if (bytes > ANSWER_BYTES_MAX && records.length > 0) return { records, nextOffset };
+      if (bytes > RESPONSE_BYTES_MAX && records.length > 0) return { records, nextOffset };
       records.push(record);
       nextOffset = record.offset + 1;
     }
@@ -113,12 +113,12 @@ export function batchesFor(
   for (const stored of batches) {
     if (nextOffset >= endOffset) break;
     const header = readBatchHeader(stored);
-    const isWhole = !lacksRecords(header);
+    const isWhole = !hasOffsetGaps(header);
     const batch = anyCodec || !isWhole ? stored : readableBatch(stored);
     bytes += batch.length;
-    const isTooMuch = bytes > ANSWER_BYTES_MAX && !(anyCodec && isWhole);
-    if (isTooMuch && recordBatches.length > 0) break;
-    if (isWhole && !isTooMuch) {
+    const exceedsLimit = bytes > RESPONSE_BYTES_MAX && !(anyCodec && isWhole);
+    if (exceedsLimit && recordBatches.length > 0) break;
+    if (isWhole && !exceedsLimit) {
       recordBatches.push(batch);
       nextOffset = endOffsetOf(header);
       continue;
@@ -126,7 +126,7 @@ export function batchesFor(
     const found = recordsFrom([stored], offset, Infinity);
     const dense = denseBatches(found.records, header.leaderEpoch);
     bytes += dense.reduce((sum, { length }) => sum + length, -batch.length);
-    if (bytes > ANSWER_BYTES_MAX && recordBatches.length > 0) break;
+    if (bytes > RESPONSE_BYTES_MAX && recordBatches.length > 0) break;
     recordBatches.push(...dense);
     ({ nextOffset } = found);
     if (nextOffset < endOffsetOf(header)) break;

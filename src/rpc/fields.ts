@@ -6,10 +6,10 @@
 import { Acks as WireAcks, FetchFormat } from '../../gen/bellwether/v1/log_service.js';
 import type { Acks } from '../broker/partition/partition-host.js';
 import {
-  asGroupId,
+  asRaftGroupId,
   asLogIndex,
   asTerm,
-  type GroupId,
+  type RaftGroupId,
   type LogIndex,
   type Term,
   TERM_MAX,
@@ -24,7 +24,7 @@ const ACKS: Readonly<Record<number, Acks>> = {
 };
 
 /** Returns undefined if a field has its proto3 default value (0 or an empty string), and the value otherwise. */
-export function given<T extends number | string>(value: T): T | undefined {
+export function undefinedIfDefault<T extends number | string>(value: T): T | undefined {
   return value === 0 || value === '' ? undefined : value;
 }
 
@@ -66,6 +66,6 @@ export function indexField(value: number): LogIndex {
   return asLogIndex(intField('index', value, 0, Number.MAX_SAFE_INTEGER));
 }
 
-export function groupField(value: number): GroupId {
-  return asGroupId(intField('group', value, 0, Number.MAX_SAFE_INTEGER));
+export function groupField(value: number): RaftGroupId {
+  return asRaftGroupId(intField('group', value, 0, Number.MAX_SAFE_INTEGER));
 }

@@ -12,27 +12,27 @@ import {
   setLogger,
 } from '@grpc/grpc-js';
 import { BellwetherError } from '../errors/bellwether-error.js';
-import type { Callers, Tls } from '../security/tls.js';
+import type { TrustedCallers, Tls } from '../security/tls.js';
 import { serverOptions } from '../wire/channel-options.js';
 import type { ServiceHandlers } from './adapt.js';
 import { boundedService } from './bounded-request.js';
-import { onlyTrusted, readCertificatesOnce } from './caller.js';
+import { requireTrustedCertificate, cachePeerCertificates } from './caller.js';
 import { divert } from './direct/divert.js';
-import { boundHalfSent, type HalfSentLimits } from './half-sent.js';
-import { paceCalls } from './paced-calls.js';
+import { limitPartialRequests, type PartialRequestLimits } from './partial-requests.js';
+import { throttleCalls } from './call-throttle.js';
 import {
   http2ServersOf,
   openConnectionWindows,
   openStreamWindows,
   RECEIVE_WINDOW_BYTES,
 } from './receive-window.js';
-import { boundUnread, type UnreadLimits } from './unread.js';
+import { limitUnreadResponses, type UnreadResponseLimits } from './unread-responses.js';
 
 /**
  * Additional time after the grace period before remaining sockets are destroyed. A connection with a write in
  * flight may never finish closing.
  */
-const BREAK_OFF_MS = 500;
+const FORCE_CLOSE_DELAY_MS = 500;
 
 export interface GrpcServerOptions {
   /** gRPC channel options. Defaults to `serverOptions()` from `wire/channel-options.ts`. */
@@ -40,16 +40,16 @@ export interface GrpcServerOptions {
   /** HTTP/2 receive window per stream and per connection, in bytes. Defaults to 4 MiB. */
   readonly receiveWindowBytes?: number;
   /** Limits on partially received requests. Set this on listeners that accept untrusted clients. */
-  readonly halfSent?: HalfSentLimits;
+  readonly partialRequests?: PartialRequestLimits;
   /** Limits on buffered responses that clients have not read. */
-  readonly unread?: UnreadLimits;
+  readonly unreadResponses?: UnreadResponseLimits;
   /** TLS configuration. If omitted, the server uses plaintext. */
   readonly tls?: Tls | undefined;
   /**
    * Whether the listener serves clients or brokers. With TLS, brokers must present a certificate. Defaults to
    * clients.
    */
-  readonly callers?: Callers;
+  readonly callers?: TrustedCallers;
   /** Called with a one-line message for each non-fatal problem. */
   readonly onWarning: (text: string) => void;
 }
@@ -94,7 +94,9 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   const server = new Server({
     ...(options.channelOptions ?? serverOptions()),
     interceptors:
-      options.tls?.allowsPlaintext === false && options.callers === 'brokers' ? [onlyTrusted] : [],
+      options.tls?.allowsPlaintext === false && options.callers === 'brokers'
+        ? [requireTrustedCertificate]
+        : [],
   });
   const windowBytes = options.receiveWindowBytes ?? RECEIVE_WINDOW_BYTES;
   const closers: (() => void | Promise<void>)[] = [];
@@ -119,13 +121,13 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
         address,
         tls?.grpcServer(callers) ?? ServerCredentials.createInsecure(),
       );
-      if (tls !== undefined) plaintext = secure(server, tls);
+      if (tls !== undefined) plaintext = configureTls(server, tls);
       boundAddress = address.replace(/:0$/, `:${String(port)}`);
-      follow(server, sockets);
+      trackSockets(server, sockets);
       warn(openConnectionWindows(server, windowBytes));
-      if (options.halfSent !== undefined) warn(boundHalfSent(server, options.halfSent));
-      if (options.unread !== undefined) warn(boundUnread(server, options.unread));
-      if (callers === 'clients') warn(paceCalls(server));
+      if (options.partialRequests !== undefined) warn(limitPartialRequests(server, options.partialRequests));
+      if (options.unreadResponses !== undefined) warn(limitUnreadResponses(server, options.unreadResponses));
+      if (callers === 'clients') warn(throttleCalls(server));
       return port;
     },
     divert(opening, take) {
@@ -145,7 +147,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
  * Adds the TLS handling that grpc-js lacks to a listening server. Returns the injector for plaintext connections,
  * if plaintext is allowed.
  */
-function secure(server: Server, tls: Tls): ConnectionInjector | undefined {
+function configureTls(server: Server, tls: Tls): ConnectionInjector | undefined {
   const servers = http2ServersOf(server) ?? [];
   const plaintext = tls.allowsPlaintext
     ? server.createConnectionInjector(ServerCredentials.createInsecure())
@@ -153,14 +155,14 @@ function secure(server: Server, tls: Tls): ConnectionInjector | undefined {
   for (const each of servers) {
     if (!(each instanceof TlsServer)) continue;
     tls.watch(each, (socket) => plaintext?.injectConnection(socket));
-    readCertificatesOnce(each);
+    cachePeerCertificates(each);
   }
   return plaintext;
 }
 
 function listen(server: Server, address: string, credentials: ServerCredentials): Promise<number> {
   return new Promise((resolve, reject) => {
-    const refuse = (cause: Error): void => {
+    const fail = (cause: Error): void => {
       reject(
         new BellwetherError('ADDRESS_UNAVAILABLE', `cannot listen on ${address}: ${reasonOf(cause)}`, {
           metadata: { address },
@@ -171,10 +173,10 @@ function listen(server: Server, address: string, credentials: ServerCredentials)
     try {
       server.bindAsync(address, credentials, (error, port) => {
         if (error === null) resolve(port);
-        else refuse(error);
+        else fail(error);
       });
     } catch (error) {
-      refuse(error instanceof Error ? error : new Error(String(error)));
+      fail(error instanceof Error ? error : new Error(String(error)));
     }
   });
 }
@@ -221,13 +223,13 @@ async function shutDown(shutdown: {
         shutdown.warn(`failed to close a stream during shutdown: ${String(error)}`);
       });
   }
-  const brokenOff = setTimeout(shutdown.graceMs + BREAK_OFF_MS, undefined, { ref: false });
-  await Promise.race([drained, brokenOff]);
+  const forceClose = setTimeout(shutdown.graceMs + FORCE_CLOSE_DELAY_MS, undefined, { ref: false });
+  await Promise.race([drained, forceClose]);
   for (const socket of shutdown.sockets) socket.destroy();
 }
 
 /** Tracks the open connections of a listening server in `sockets`. */
-function follow(server: Server, sockets: Set<Socket>): void {
+function trackSockets(server: Server, sockets: Set<Socket>): void {
   for (const each of http2ServersOf(server) ?? []) {
     each.on('connection', (socket: Socket) => {
       sockets.add(socket);

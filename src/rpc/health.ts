@@ -38,7 +38,7 @@ export function addHealthService(server: Pick<Server, 'addService'>): HealthServ
   setServing(false);
   health.addToServer({
     addService: (definition, handlers) => {
-      server.addService(definition, rememberWatchCalls(handlers, watchCalls));
+      server.addService(definition, trackWatchCalls(handlers, watchCalls));
     },
   });
   return {
@@ -54,16 +54,16 @@ export function addHealthService(server: Pick<Server, 'addService'>): HealthServ
  * Wraps the Watch handler to track its calls, so that they can be closed at shutdown. grpc-health-check does not
  * expose them.
  */
-function rememberWatchCalls(
+function trackWatchCalls(
   handlers: UntypedServiceImplementation,
   watchCalls: Set<WatchCall>,
 ): UntypedServiceImplementation {
   const watch = handlers['watch'] as WatchHandler | undefined;
   invariant(watch !== undefined, 'grpc-health-check must implement Watch');
-  const remembering: WatchHandler = (call) => {
+  const trackingWatch: WatchHandler = (call) => {
     watchCalls.add(call);
     call.on('cancelled', () => watchCalls.delete(call));
     watch(call);
   };
-  return { ...handlers, watch: remembering };
+  return { ...handlers, watch: trackingWatch };
 }

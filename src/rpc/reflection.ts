@@ -27,22 +27,22 @@ let services: readonly Service[] | undefined;
  */
 export function addReflectionService(server: Pick<Server, 'addService'>): void {
   // Create the services once per process, because they take about 50 ms to build and have no per-server state.
-  services ??= makeServices();
+  services ??= createServices();
   for (const [definition, handlers] of services) server.addService(definition, handlers);
 }
 
-function makeServices(): readonly Service[] {
+function createServices(): readonly Service[] {
   const fileDescriptorProtos = publicDescriptors(readFileSync(descriptorsUrl()));
   // `ReflectionService` reads only `fileDescriptorProtos`, so pass the smallest valid package definition: a single
   // enum.
   const packageDefinition = {
     all: { format: 'Protocol Buffer 3 EnumDescriptorProto', type: {}, fileDescriptorProtos },
   } as const;
-  const made: Service[] = [];
+  const created: Service[] = [];
   new ReflectionService(packageDefinition).addToServer({
-    addService: (...service) => made.push(service),
+    addService: (...service) => created.push(service),
   });
-  return made;
+  return created;
 }
 
 /** Returns the serialized FileDescriptorProto of each public file in a FileDescriptorSet. */

@@ -24,7 +24,7 @@ export class Handshakes {
    * new object.
    */
   readonly #pending = new Map<string, Socket>();
-  #isOver = false;
+  #isClosed = false;
   #plaintextCount = 0;
 
   /** Number of open plaintext connections. */
@@ -39,7 +39,7 @@ export class Handshakes {
    * closed.
    */
   watch(server: Server, onPlaintext?: OnPlaintext): void {
-    if (onPlaintext !== undefined) this.#sort(server, onPlaintext);
+    if (onPlaintext !== undefined) this.#detectProtocol(server, onPlaintext);
     server.prependListener('connection', (socket: Socket) => this.#add(socket));
     server.on('secureConnection', (socket) => this.#pending.delete(originOf(socket)));
     server.on('tlsClientError', (_, socket) => socket.destroy());
@@ -49,12 +49,12 @@ export class Handshakes {
    * Closes all connections with an incomplete handshake and rejects new ones. Call it before closing the servers.
    */
   end(): void {
-    this.#isOver = true;
+    this.#isClosed = true;
     for (const socket of this.#pending.values()) socket.destroy();
   }
 
   #add(socket: Socket): void {
-    if (this.#isOver) socket.destroy();
+    if (this.#isClosed) socket.destroy();
     const from = originOf(socket);
     this.#pending.set(from, socket);
     socket.once('close', () => {
@@ -65,8 +65,8 @@ export class Handshakes {
   /**
    * Routes each connection by its first byte: TLS handshakes go to the server, and all others go to `onPlaintext`.
    */
-  #sort(server: Server, onPlaintext: OnPlaintext): void {
-    const takers = server.listeners('connection');
+  #detectProtocol(server: Server, onPlaintext: OnPlaintext): void {
+    const tlsListeners = server.listeners('connection');
     server.removeAllListeners('connection');
     server.on('connection', (socket: Socket) => {
       const timer = setTimeout(() => socket.destroy(), HANDSHAKE_MS_MAX).unref();
@@ -82,7 +82,7 @@ export class Handshakes {
         }
         socket.unshift(first);
         if (first[0] === HANDSHAKE_RECORD) {
-          for (const take of takers) take.call(server, socket);
+          for (const listener of tlsListeners) listener.call(server, socket);
           return;
         }
         this.#pending.delete(originOf(socket));

@@ -51,7 +51,7 @@ export function brokerProblem(
 }
 
 /** Returns whether a certificate identifies one of the brokers in `ids`. See `brokerProblem`. */
-export function isOfBroker(
+export function isBrokerCertificate(
   certificate: PeerCertificate,
   ids: Iterable<string>,
   hosts: ReadonlySet<string>,

@@ -46,8 +46,8 @@ interface Subject {
  * Creates a self-signed CA. Its common name has a random suffix so that it cannot be confused with a CA that it
  * replaces.
  */
-export function makeAuthority(days: number): CertificateAndKey {
-  return make(undefined, {
+export function createAuthority(days: number): CertificateAndKey {
+  return issue(undefined, {
     commonName: `Bellwether CA ${randomBytes(4).toString('hex')}`,
     days,
     extensions: [
@@ -59,22 +59,22 @@ export function makeAuthority(days: number): CertificateAndKey {
 }
 
 /** Issues a certificate for the broker `id` that is valid for the host names and IP addresses in `hosts`. */
-export function makeBrokerCertificate(
+export function issueBrokerCertificate(
   authority: CertificateAndKey,
   { id, hosts, days }: { readonly id: string; readonly hosts: readonly string[]; readonly days: number },
 ): CertificateAndKey {
   const names = [field(NAME.uri, false, Buffer.from(`bellwether://broker/${id}`)), ...hosts.map(hostName)];
   // A broker needs the clientAuth usage too, because it connects to other brokers.
-  return make(authority, { commonName: id, days, extensions: leaf(names, [SERVER, CLIENT]) });
+  return issue(authority, { commonName: id, days, extensions: leaf(names, [SERVER, CLIENT]) });
 }
 
-export function makeUserCertificate(
+export function issueUserCertificate(
   authority: CertificateAndKey,
   user: string,
   days: number,
 ): CertificateAndKey {
   const name = field(NAME.uri, false, Buffer.from(`bellwether://user/${user}`));
-  return make(authority, { commonName: user, days, extensions: leaf([name], [CLIENT]) });
+  return issue(authority, { commonName: user, days, extensions: leaf([name], [CLIENT]) });
 }
 
 function leaf(names: readonly Buffer[], usages: readonly Buffer[]): Buffer[] {
@@ -105,7 +105,7 @@ function ipv6(host: string): Buffer {
  * Generates a key pair and a certificate signed by `authority`, which must come from `createAuthority`. Without an
  * authority, the certificate is self-signed.
  */
-function make(authority: CertificateAndKey | undefined, subject: Subject): CertificateAndKey {
+function issue(authority: CertificateAndKey | undefined, subject: Subject): CertificateAndKey {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
   const spki = publicKey.export({ type: 'spki', format: 'der' });
   const issuerKey = authority === undefined ? privateKey : createPrivateKey(authority.key);

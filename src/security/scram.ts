@@ -27,7 +27,7 @@ function saltOf(user: string): Buffer {
   return createHash('sha256').update(`bellwether/${user}`).digest().subarray(0, SALT_BYTES);
 }
 
-export function makeVerifier(user: string, token: string): Verifier {
+export function createVerifier(user: string, token: string): Verifier {
   const salted = pbkdf2Sync(token, saltOf(user), ITERATIONS, KEY_BYTES, 'sha256');
   const storedKey = createHash('sha256').update(hmac(salted, 'Client Key')).digest('hex');
   return { storedKey, serverKey: hmac(salted, 'Server Key').toString('hex') };
@@ -41,8 +41,8 @@ function hmac(key: Uint8Array, text: string): Buffer {
  * Matches the client-first message: a GS2 header without channel binding and with an optional authorization
  * identity, followed by the user name, the client nonce and any extensions.
  */
-const FIRST = /^([ny],(?:a=([^,]*))?,)(n=([^,]+),r=([!-+\--~]+)(?:,[^,]+)*)$/;
-const LAST = /^(c=([^,]+),r=([!-+\--~]+)(?:,[^,]+)*),p=([A-Za-z0-9+/=]+)$/;
+const CLIENT_FIRST = /^([ny],(?:a=([^,]*))?,)(n=([^,]+),r=([!-+\--~]+)(?:,[^,]+)*)$/;
+const CLIENT_FINAL = /^(c=([^,]+),r=([!-+\--~]+)(?:,[^,]+)*),p=([A-Za-z0-9+/=]+)$/;
 
 /** The server-first message (`text`) that responds to a valid client-first message. */
 export interface Challenge {
@@ -60,21 +60,23 @@ export interface Challenge {
 
 /** Parses a client-first message and returns the challenge, or undefined if the message is invalid. */
 export function challenge(message: string): Challenge | undefined {
-  const [, header, actsFor, bare, escaped = '', clientNonce = ''] = FIRST.exec(message) ?? [];
+  const [, header, authorizationId, bare, escaped = '', clientNonce = ''] = CLIENT_FIRST.exec(message) ?? [];
   const user = escaped.replaceAll('=2C', ',').replaceAll('=3D', '=');
-  if (header === undefined || bare === undefined || (actsFor ?? escaped) !== escaped) return undefined;
-  const ownNonce = randomBytes(NONCE_BYTES).toString('base64');
-  const text = `r=${clientNonce}${ownNonce},s=${saltOf(user).toString('base64')},i=${String(ITERATIONS)}`;
+  if (header === undefined || bare === undefined || (authorizationId ?? escaped) !== escaped)
+    return undefined;
+  const serverNonce = randomBytes(NONCE_BYTES).toString('base64');
+  const text = `r=${clientNonce}${serverNonce},s=${saltOf(user).toString('base64')},i=${String(ITERATIONS)}`;
   return {
     user,
     text,
     verify(last, verifiers) {
-      const [, withoutProof, binding = '', nonce = '', proof = ''] = LAST.exec(last) ?? [];
+      const [, withoutProof, binding = '', nonce = '', proof = ''] = CLIENT_FINAL.exec(last) ?? [];
       const isBound = Buffer.from(binding, 'base64').toString() === header;
       // Match only the end of the nonce, because old librdkafka versions repeat the client nonce.
-      if (withoutProof === undefined || !isBound || !nonce.endsWith(clientNonce + ownNonce)) return undefined;
+      if (withoutProof === undefined || !isBound || !nonce.endsWith(clientNonce + serverNonce))
+        return undefined;
       const exchange = `${bare},${text},${withoutProof}`;
-      const by = verifiers.find((verifier) => isProof(verifier, exchange, Buffer.from(proof, 'base64')));
+      const by = verifiers.find((verifier) => isValidProof(verifier, exchange, Buffer.from(proof, 'base64')));
       if (by === undefined) return undefined;
       const signature = hmac(Buffer.from(by.serverKey, 'hex'), exchange);
       return { by, text: `v=${signature.toString('base64')}` };
@@ -83,7 +85,7 @@ export function challenge(message: string): Challenge | undefined {
 }
 
 /** Verifies a client proof, which is the client key XORed with a signature derived from the stored key. */
-function isProof({ storedKey }: Verifier, exchange: string, proof: Buffer): boolean {
+function isValidProof({ storedKey }: Verifier, exchange: string, proof: Buffer): boolean {
   if (proof.length !== KEY_BYTES) return false;
   const stored = Buffer.from(storedKey, 'hex');
   const mask = hmac(stored, exchange);

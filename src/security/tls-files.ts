@@ -70,11 +70,11 @@ export async function readTlsFiles(files: TlsFiles): Promise<TlsSet> {
   // A broker presents the same certificate to clients and peers. Peers trust the same CA as this broker, so they
   // would reject a certificate that this CA did not sign.
   if (files.peerCa !== undefined) checkIssuer(files, own, peerAuthorities);
-  const shown = { ...VERSIONS, cert, key };
-  const forBrokers = { ...shown, ca: peerCa ?? ca };
+  const ownOptions = { ...VERSIONS, cert, key };
+  const forBrokers = { ...ownOptions, ca: peerCa ?? ca };
   return {
     content: [ca, peerCa, cert, key].map((text) => text ?? '').join('\n'),
-    forClients: { ...shown, ca },
+    forClients: { ...ownOptions, ca },
     forBrokers,
     brokerContext: contextOf(files, forBrokers),
     certificate: own[0],
@@ -84,36 +84,36 @@ export async function readTlsFiles(files: TlsFiles): Promise<TlsSet> {
   };
 }
 
-async function read(path: string | undefined, mayLack = false): Promise<string | undefined> {
+async function read(path: string | undefined, isOptional = false): Promise<string | undefined> {
   if (path === undefined) return undefined;
   try {
     return await readFile(path, 'utf8');
   } catch (error) {
-    if (mayLack && error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined;
-    throw unusable(path, 'cannot be read', error);
+    if (isOptional && error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined;
+    throw tlsFilesError(path, 'cannot be read', error);
   }
 }
 
 function certificatesIn(path = '', pem: string | undefined): X509Certificate[] {
   if (pem === undefined) return [];
   const found = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g);
-  if (found === null) throw unusable(path, 'does not contain a PEM certificate');
+  if (found === null) throw tlsFilesError(path, 'does not contain a PEM certificate');
   try {
     return found.map((each) => new X509Certificate(each));
   } catch (error) {
-    throw unusable(path, 'contains a malformed certificate', error);
+    throw tlsFilesError(path, 'contains a malformed certificate', error);
   }
 }
 
 function checkKey({ cert, key: path = cert }: TlsFiles, own: X509Certificate, key: string | undefined): void {
-  if (key === undefined) throw unusable(path, 'has no corresponding private key file');
-  let fits: boolean;
+  if (key === undefined) throw tlsFilesError(path, 'has no corresponding private key file');
+  let matches: boolean;
   try {
-    fits = own.checkPrivateKey(createPrivateKey(key));
+    matches = own.checkPrivateKey(createPrivateKey(key));
   } catch (error) {
-    throw unusable(path, 'does not contain an unencrypted PEM private key', error);
+    throw tlsFilesError(path, 'does not contain an unencrypted PEM private key', error);
   }
-  if (!fits) throw unusable(path, `does not match the certificate ${cert ?? ''}`);
+  if (!matches) throw tlsFilesError(path, `does not match the certificate ${cert ?? ''}`);
 }
 
 function checkIssuer(
@@ -121,21 +121,21 @@ function checkIssuer(
   chain: readonly X509Certificate[],
   authorities: readonly X509Certificate[],
 ): void {
-  const isVouchedFor = chain.some((each) =>
+  const isTrusted = chain.some((each) =>
     authorities.some((authority) => each.checkIssued(authority) && each.verify(authority.publicKey)),
   );
-  if (!isVouchedFor) throw unusable(cert, `is not signed by ${ca ?? ''} or ${peerCa ?? ''}`);
+  if (!isTrusted) throw tlsFilesError(cert, `is not signed by ${ca ?? ''} or ${peerCa ?? ''}`);
 }
 
 function contextOf({ cert }: TlsFiles, options: SecureContextOptions): SecureContext {
   try {
     return createSecureContext(options);
   } catch (error) {
-    throw unusable(cert, 'cannot be used', error);
+    throw tlsFilesError(cert, 'cannot be used', error);
   }
 }
 
-function unusable(path = '', problem: string, cause?: unknown): BellwetherError {
+function tlsFilesError(path = '', problem: string, cause?: unknown): BellwetherError {
   const why = cause instanceof Error ? `: ${cause.message}` : '';
   return new BellwetherError('TLS_FILES_UNUSABLE', `${path} ${problem}${why}`, { metadata: { path }, cause });
 }

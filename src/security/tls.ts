@@ -22,16 +22,20 @@ import { HANDSHAKE_MS_MAX, Handshakes, type OnPlaintext } from './handshakes.js'
 import { readTlsFiles, type TlsFiles, type TlsSet } from './tls-files.js';
 
 /** Default interval between checks of the TLS files for changes. */
-const LOOK_MS = 10_000;
+const RELOAD_INTERVAL_MS = 10_000;
 
 /**
  * Server options that request a client certificate without requiring one. A client without a trusted certificate
  * completes the handshake unauthenticated, so that it can receive an error response.
  */
-const ASK = { requestCert: true, rejectUnauthorized: false, handshakeTimeout: HANDSHAKE_MS_MAX } as const;
+const OPTIONAL_CLIENT_AUTH = {
+  requestCert: true,
+  rejectUnauthorized: false,
+  handshakeTimeout: HANDSHAKE_MS_MAX,
+} as const;
 
 /** Selects the CA that a listener trusts: the client CA or the broker CA. */
-export type Callers = 'clients' | 'brokers';
+export type TrustedCallers = 'clients' | 'brokers';
 
 export type TlsLog = (
   level: 'info' | 'warn',
@@ -42,7 +46,7 @@ export type TlsLog = (
 export interface TlsOptions {
   readonly log?: TlsLog;
   /** Interval between checks of the TLS files for changes, in milliseconds. Defaults to 10 s. */
-  readonly lookMs?: number;
+  readonly reloadIntervalMs?: number;
   /** Whether plaintext connections are allowed too. Defaults to false. See `Tls.allowsPlaintext`. */
   readonly allowPlaintext?: boolean;
 }
@@ -56,8 +60,8 @@ export interface Dial {
 export class Tls {
   readonly #files: TlsFiles;
   readonly #log: TlsLog;
-  readonly #lookMs: number;
-  readonly #followers = new Set<(set: TlsSet) => void>();
+  readonly #reloadIntervalMs: number;
+  readonly #reloadListeners = new Set<(set: TlsSet) => void>();
   readonly #handshakes = new Handshakes();
   /** Whether listeners also accept plaintext connections, and brokers without TLS are contacted in plaintext. */
   readonly allowsPlaintext: boolean;
@@ -69,14 +73,14 @@ export class Tls {
   private constructor(
     files: TlsFiles,
     set: TlsSet,
-    { log = () => undefined, lookMs = LOOK_MS, allowPlaintext = false }: TlsOptions,
+    { log = () => undefined, reloadIntervalMs = RELOAD_INTERVAL_MS, allowPlaintext = false }: TlsOptions,
   ) {
     this.#files = files;
     this.#set = set;
     this.#log = log;
-    this.#lookMs = lookMs;
+    this.#reloadIntervalMs = reloadIntervalMs;
     this.allowsPlaintext = allowPlaintext;
-    this.#lookLater();
+    this.#scheduleReload();
   }
 
   /**
@@ -118,7 +122,7 @@ export class Tls {
       this.#problem = '';
       if (set.content === this.#set.content) return;
       this.#set = set;
-      for (const follow of this.#followers) follow(set);
+      for (const update of this.#reloadListeners) update(set);
       this.#log('info', 'reloaded the TLS certificates', {
         validUntil: new Date(set.validUntilMs).toISOString(),
       });
@@ -146,10 +150,10 @@ export class Tls {
    * Returns gRPC server credentials that follow certificate reloads. Once the gRPC server is listening, pass its
    * underlying TLS servers to `watch`.
    */
-  grpcServer(callers: Callers): ServerCredentials {
-    const made = new FollowingCredentials(contextFor(callers, this.#set));
-    this.#followers.add((set) => made.follow(contextFor(callers, set)));
-    return made;
+  grpcServer(callers: TrustedCallers): ServerCredentials {
+    const serverCredentials = new ReloadableCredentials(contextFor(callers, this.#set));
+    this.#reloadListeners.add((set) => serverCredentials.update(contextFor(callers, set)));
+    return serverCredentials;
   }
 
   /**
@@ -159,15 +163,15 @@ export class Tls {
    * @param onPlaintext - Handler for plaintext connections, used only if plaintext is allowed.
    */
   server<S extends Server>(
-    callers: Callers,
-    make: (options: ServerOptions) => S,
+    callers: TrustedCallers,
+    create: (options: ServerOptions) => S,
     onPlaintext: OnPlaintext,
   ): S {
-    const server = make({ ...ASK, ...contextFor(callers, this.#set) });
+    const server = create({ ...OPTIONAL_CLIENT_AUTH, ...contextFor(callers, this.#set) });
     this.watch(server, onPlaintext);
-    const follow = (set: TlsSet): void => server.setSecureContext(contextFor(callers, set));
-    this.#followers.add(follow);
-    server.once('close', () => this.#followers.delete(follow));
+    const update = (set: TlsSet): void => server.setSecureContext(contextFor(callers, set));
+    this.#reloadListeners.add(update);
+    server.once('close', () => this.#reloadListeners.delete(update));
     return server;
   }
 
@@ -213,12 +217,12 @@ export class Tls {
     });
   }
 
-  #lookLater(): void {
+  #scheduleReload(): void {
     this.#timer = setTimeout(() => {
       void this.reload().finally(() => {
-        if (this.#timer !== undefined) this.#lookLater();
+        if (this.#timer !== undefined) this.#scheduleReload();
       });
-    }, this.#lookMs).unref();
+    }, this.#reloadIntervalMs).unref();
   }
 }
 
@@ -227,7 +231,7 @@ export function dialWith(tls: Pick<Tls, 'dial'> | undefined, address: string): D
   return tls?.dial(address) ?? { credentials: credentials.createInsecure(), options: {} };
 }
 
-function contextFor(callers: Callers, { forClients, forBrokers }: TlsSet): TlsSet['forClients'] {
+function contextFor(callers: TrustedCallers, { forClients, forBrokers }: TlsSet): TlsSet['forClients'] {
   return callers === 'clients' ? forClients : forBrokers;
 }
 
@@ -235,12 +239,12 @@ function contextFor(callers: Callers, { forClients, forBrokers }: TlsSet): TlsSe
  * Server credentials that support certificate reloads. The built-in grpc-js credentials cannot request a client
  * certificate without requiring it, and they lose the TLS version settings when certificates are renewed.
  */
-class FollowingCredentials extends ServerCredentials {
+class ReloadableCredentials extends ServerCredentials {
   constructor(context: TlsSet['forClients']) {
-    super(ASK, context);
+    super(OPTIONAL_CLIENT_AUTH, context);
   }
 
-  follow(context: TlsSet['forClients']): void {
+  update(context: TlsSet['forClients']): void {
     this.updateSecureContextOptions(context);
   }
 

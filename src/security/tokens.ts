@@ -9,7 +9,7 @@ import { createHash, randomBytes } from 'node:crypto';
 const PREFIX = 'bwt_';
 const SECRET_BYTES = 32;
 
-export function makeToken(): string {
+export function generateToken(): string {
   return PREFIX + randomBytes(SECRET_BYTES).toString('base64url');
 }
 
@@ -17,6 +17,6 @@ export function makeToken(): string {
  * Returns the hash under which a token is stored. A token has 256 random bits, so a slow password hash is
  * unnecessary.
  */
-export function hashOf(token: string): string {
+export function hashToken(token: string): string {
   return createHash('sha256').update(token).digest('hex');
 }

@@ -320,12 +320,12 @@ export function flagOf(setting: string): string {
  */
 export function checkBrokerSettings(
   given: Readonly<Record<string, unknown>>,
-  placeOf: (setting: string) => string = flagOf,
+  labelOf: (setting: string) => string = flagOf,
 ): BrokerSettings {
   const parsed = brokerSchema.safeParse(given);
   if (parsed.success) return { ...parsed.data, httpListen: httpListenOf(parsed.data) };
   const problems = parsed.error.issues.map(({ path: [setting], message }) => {
-    return `${placeOf(String(setting))}: ${message}`;
+    return `${labelOf(String(setting))}: ${message}`;
   });
   throw new BellwetherError('INVALID_REQUEST', problems.join('; '), {
     metadata: { field: String(parsed.error.issues[0]?.path[0] ?? '') },

@@ -12,7 +12,7 @@ import type { Service } from '../service/service.js';
 import type { ClientState } from '../service/admission/client-state.js';
 
 /** Timeout for building the cluster map. It is short because the map is built from memory. */
-const MAP_MS_MAX = 1_000;
+const CLUSTER_MAP_TIMEOUT_MS = 1_000;
 
 export interface ConsoleParts {
   readonly broker: Broker;
@@ -20,7 +20,7 @@ export interface ConsoleParts {
   readonly service: Service;
   readonly config: Omit<BrokerConfig, 'peers' | 'join'>;
   readonly tls: Tls | undefined;
-  readonly onDefect: (error: unknown) => void;
+  readonly onInternalError: (error: unknown) => void;
 }
 
 /** Returns the broker's web console, or undefined if the console is disabled. */
@@ -30,7 +30,7 @@ export function consoleOf(parts: ConsoleParts): BrokerConsole | undefined {
 
 export class BrokerConsole implements Site {
   readonly #parts: ConsoleParts;
-  #made: Promise<Console> | undefined;
+  #console: Promise<Console> | undefined;
 
   constructor(parts: ConsoleParts) {
     this.#parts = parts;
@@ -40,17 +40,24 @@ export class BrokerConsole implements Site {
     return path === '/' || path === '/console' || path.startsWith('/console/');
   }
 
-  async answer(...[request]: Parameters<Site['answer']>): ReturnType<Site['answer']> {
-    this.#made ??= make(this.#parts);
-    return (await this.#made).answer(request);
+  async reply(...[request]: Parameters<Site['reply']>): ReturnType<Site['reply']> {
+    this.#console ??= loadConsole(this.#parts);
+    return (await this.#console).reply(request);
   }
 
   close(): void {
-    void this.#made?.then((made) => made.close());
+    void this.#console?.then((loaded) => loaded.close());
   }
 }
 
-async function make({ broker, clientState, service, config, tls, onDefect }: ConsoleParts): Promise<Console> {
+async function loadConsole({
+  broker,
+  clientState,
+  service,
+  config,
+  tls,
+  onInternalError,
+}: ConsoleParts): Promise<Console> {
   const [{ Console }, { clientOf }, { Session }, { TIMEOUT_DEFAULT_MS }] = await Promise.all([
     import('../console/console.js'),
     import('../client/connect.js'),
@@ -75,10 +82,10 @@ async function make({ broker, clientState, service, config, tls, onDefect }: Con
     mayManage: config.console === 'manage',
     hosts: hostsOf(config),
     identify: (caller) => visitorOf(broker, clientState, caller),
-    map: (caller) => service.clusterMap(caller, {}, { timeoutMs: MAP_MS_MAX }),
+    map: (caller) => service.clusterMap(caller, {}, { timeoutMs: CLUSTER_MAP_TIMEOUT_MS }),
     clientAddress: (peerAddress) => clientAddressOf(broker, peerAddress),
     connect,
-    onDefect,
+    onInternalError,
   });
 }
 
@@ -91,8 +98,8 @@ function visitorOf(
   { callers }: ClientState,
   caller: HttpCaller,
 ): ReturnType<ConsoleOptions['identify']> {
-  const { user, hasRights } = identify(broker, callers, caller);
-  return { user, isAdmitted: hasRights ?? (!caller.hasTls || user !== undefined) };
+  const { user, hasPermissions } = identify(broker, callers, caller);
+  return { user, isAdmitted: hasPermissions ?? (!caller.hasTls || user !== undefined) };
 }
 
 /** Returns the peer addresses of all brokers. This broker comes first because it is up whenever its console is. */

@@ -4,7 +4,7 @@
  */
 
 import type { Broker } from '../broker/broker.js';
-import type { Census } from '../broker/census.js';
+import type { PartitionStatsCollector } from '../broker/partition-stats.js';
 import { UNREADY_REASONS } from '../broker/health/readiness.js';
 import type { Registry, Sample } from '../metrics/registry.js';
 import type { Journal } from '../storage/journal/journal.js';
@@ -13,7 +13,7 @@ import type { ClientStreams } from '../service/admission/client-streams.js';
 export interface GaugeParts {
   readonly broker: Broker;
   readonly streams: ClientStreams;
-  readonly census: Census;
+  readonly census: PartitionStatsCollector;
   readonly journal: Journal;
   /** Functions that return the number of open connections, keyed by listener name. */
   readonly connections: Readonly<Record<string, () => number>>;
@@ -26,7 +26,7 @@ type Gauge = readonly [name: string, help: string, read: () => number | boolean]
 export function addBrokerGauges(parts: GaugeParts): void {
   const { registry } = parts.broker.metrics;
   const gauges = [...clusterGauges(parts), ...ownGauges(parts), ...diskGauges(parts)];
-  for (const [name, help, read] of gauges) registry.kept('gauge', name, help, read);
+  for (const [name, help, read] of gauges) registry.collect('gauge', name, help, read);
   addStates(registry, parts);
   addPeers(registry, parts);
   addTopics(registry, parts);
@@ -67,7 +67,7 @@ function clusterGauges({ census }: GaugeParts): Gauge[] {
 function ownGauges({ broker, streams, census }: GaugeParts): Gauge[] {
   const { metrics } = broker;
   return [
-    ['controller', '1 if this broker is the active controller, otherwise 0.', () => leadsMetadata(broker)],
+    ['controller', '1 if this broker is the active controller, otherwise 0.', () => isController(broker)],
     [
       'ready',
       '1 if the broker is ready, as reported by /readyz, otherwise 0.',
@@ -81,7 +81,7 @@ function ownGauges({ broker, streams, census }: GaugeParts): Gauge[] {
     [
       'unanswered_bytes',
       'Bytes of record batches in produce requests that are awaiting a response.',
-      () => streams.unansweredBytes,
+      () => streams.inFlightBytes,
     ],
     [
       'series_dropped',
@@ -91,7 +91,7 @@ function ownGauges({ broker, streams, census }: GaugeParts): Gauge[] {
   ];
 }
 
-function leadsMetadata({ cluster }: Broker): boolean {
+function isController({ cluster }: Broker): boolean {
   return cluster.voters !== undefined && cluster.group.raft.leadsWithCommit;
 }
 
@@ -102,12 +102,12 @@ function diskGauges({ broker, journal }: GaugeParts): Gauge[] {
     [
       'disk_reserve_bytes',
       'Minimum free disk space in bytes. Below it, the broker rejects produce requests.',
-      () => space.keptBytes,
+      () => space.requiredFreeBytes,
     ],
     [
       'refusing_writes',
       '1 if the broker is rejecting produce requests because disk space is low, otherwise 0.',
-      () => space.isShort,
+      () => space.isLow,
     ],
     [
       'ballast_used',
@@ -126,11 +126,11 @@ function addStates(registry: Registry, { broker, streams, census, connections }:
     label: string,
     read: () => Readonly<Record<string, number>>,
   ): void => {
-    registry.keptSeries('gauge', name, help, () =>
+    registry.collectSeries('gauge', name, help, () =>
       Object.entries(read()).map(([state, value]) => ({ labels: { [label]: state }, value })),
     );
   };
-  registry.keptSeries(
+  registry.collectSeries(
     'gauge',
     'build_info',
     'Always 1. The labels give the Bellwether and Node.js versions of this broker.',
@@ -168,7 +168,7 @@ function addStates(registry: Registry, { broker, streams, census, connections }:
 
 function addPeers(registry: Registry, { broker, queuedBytes }: GaugeParts): void {
   const add = (name: string, help: string, read: (peer: string) => number): void => {
-    registry.keptSeries('gauge', name, help, () =>
+    registry.collectSeries('gauge', name, help, () =>
       broker.peers.ids.map((peer) => ({ labels: { peer }, value: read(peer) })),
     );
   };
@@ -180,12 +180,12 @@ function addPeers(registry: Registry, { broker, queuedBytes }: GaugeParts): void
 
 function addTopics(registry: Registry, { census }: GaugeParts): void {
   const add = (name: string, help: string, read: () => Sample[]): void => {
-    registry.keptSeries('gauge', name, help, read);
+    registry.collectSeries('gauge', name, help, read);
   };
   add('log_bytes', 'Size in bytes of the partition logs on this broker, by topic.', () =>
     census.counts.topics.map(({ topic, bytes: value }) => ({ labels: { topic }, value })),
   );
-  const lags = (value: (lag: Census['counts']['lags'][number]) => number) => (): Sample[] =>
+  const lags = (value: (lag: PartitionStatsCollector['counts']['lags'][number]) => number) => (): Sample[] =>
     census.counts.lags.map((lag) => ({ labels: { group: lag.group, topic: lag.topic }, value: value(lag) }));
   const led = 'in the partitions that this broker leads';
   add(

@@ -14,7 +14,7 @@ import { peerChannelOptions } from '../wire/channel-options.js';
 import { fromServiceError } from '../wire/status.js';
 
 /** Timeout for the test request to one broker. */
-const ANSWER_MS_MAX = 5_000;
+const REQUEST_TIMEOUT_MS = 5_000;
 
 const USAGES = { '1.3.6.1.5.5.7.3.1': 'serverAuth', '1.3.6.1.5.5.7.3.2': 'clientAuth' };
 
@@ -46,14 +46,14 @@ export async function checkCertificate(
   try {
     const { certificate } = tls;
     if (certificate === undefined) return [];
-    const answers = await Promise.all(addresses.map((address) => ask(tls, certificate, address)));
-    return [{ subject: files.cert, ...judged(certificate) }, ...answers];
+    const results = await Promise.all(addresses.map((address) => probeBroker(tls, certificate, address)));
+    return [{ subject: files.cert, ...validateCertificate(certificate) }, ...results];
   } finally {
     tls.close();
   }
 }
 
-function judged(certificate: X509Certificate): Pick<CertificateCheck, 'ok' | 'message'> {
+function validateCertificate(certificate: X509Certificate): Pick<CertificateCheck, 'ok' | 'message'> {
   const { validFrom, validTo, subjectAltName = 'no host', keyUsage } = certificate;
   const nowMs = Date.now();
   const problems = [
@@ -61,7 +61,10 @@ function judged(certificate: X509Certificate): Pick<CertificateCheck, 'ok' | 'me
     ...(Date.parse(validFrom) > nowMs ? [`the certificate is not valid until ${validFrom}`] : []),
     ...Object.entries(USAGES)
       .filter(([usage]) => !(keyUsage?.includes(usage) ?? true))
-      .map(([, whom]) => `the certificate lacks the ${whom} extended key usage, which a broker requires`),
+      .map(
+        ([, usageName]) =>
+          `the certificate lacks the ${usageName} extended key usage, which a broker requires`,
+      ),
   ];
   if (problems.length > 0) return { ok: false, message: problems.join('; ') };
   return { ok: true, message: `valid until ${validTo} for ${subjectAltName}` };
@@ -71,7 +74,11 @@ function judged(certificate: X509Certificate): Pick<CertificateCheck, 'ok' | 'me
  * Sends an empty vote request with no recipient ID. The remote broker checks the certificate first and does not
  * process the request further.
  */
-async function ask(tls: Tls, certificate: X509Certificate, address: string): Promise<CertificateCheck> {
+async function probeBroker(
+  tls: Tls,
+  certificate: X509Certificate,
+  address: string,
+): Promise<CertificateCheck> {
   const { credentials, options } = tls.dial(address);
   const client = new RaftServiceClient(address, credentials, {
     ...peerChannelOptions(),
@@ -91,21 +98,25 @@ async function ask(tls: Tls, certificate: X509Certificate, address: string): Pro
     ...{ metadataIndex: 0, featureLevel: 0, version: '' },
   };
   try {
-    const refusal = await new Promise<BellwetherError | undefined>((resolve) => {
-      const deadline = Date.now() + ANSWER_MS_MAX;
+    const failure = await new Promise<BellwetherError | undefined>((resolve) => {
+      const deadline = Date.now() + REQUEST_TIMEOUT_MS;
       client.requestVote({ sender, votes: [] }, new Metadata(), { deadline }, (error) => {
         resolve(error === null ? undefined : fromServiceError(error));
       });
     });
-    const isTaken = refusal === undefined || !PROBLEMS.includes(refusal.reason);
-    return { subject: address, ok: isTaken, message: isTaken ? 'certificate accepted' : refusal.message };
+    const isAccepted = failure === undefined || !FAILURE_REASONS.includes(failure.reason);
+    return {
+      subject: address,
+      ok: isAccepted,
+      message: isAccepted ? 'certificate accepted' : failure.message,
+    };
   } finally {
     client.close();
   }
 }
 
 /** Error reasons that fail the check. Any other response means that the remote broker accepted the certificate. */
-const PROBLEMS: readonly string[] = [
+const FAILURE_REASONS: readonly string[] = [
   'CERTIFICATE_REFUSED',
   'CONNECTION_FAILED',
   'CONNECTION_LOST',

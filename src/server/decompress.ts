@@ -8,12 +8,12 @@ import { BellwetherError } from '../errors/bellwether-error.js';
 import { CODEC, type Codec, codecOf, DECOMPRESSED_BYTES_MAX, isTooLarge } from '../wire/codecs.js';
 
 /** Maximum compressed size of records that are decompressed synchronously. */
-const COMPRESSED_AT_ONCE_BYTES_MAX = 8 * 1024;
+const SYNC_INPUT_BYTES_MAX = 8 * 1024;
 /** Maximum output of a synchronous decompression. Larger output is redone on the thread pool. */
-const AT_ONCE_BYTES_MAX = 64 * 1024;
+const SYNC_OUTPUT_BYTES_MAX = 64 * 1024;
 
 /** Number of bytes that a pool thread decompresses before it yields to other tasks. */
-const STEP_BYTES = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 
 let last: Promise<unknown> = Promise.resolve();
 
@@ -21,9 +21,9 @@ export const decompress: Decompress = async (records, compression) => {
   const codec = codecOf(compression);
   if (codec === undefined) return undefined;
   try {
-    return atOnce(codec, records) ?? (await inTurn(codec, records));
+    return decompressInline(codec, records) ?? (await decompressQueued(codec, records));
   } catch (cause) {
-    throw refusal(cause);
+    throw decompressionError(cause);
   }
 };
 
@@ -34,24 +34,24 @@ export const compress: Compress = async (records) => {
 };
 
 /** Decompresses records synchronously. Returns undefined if they are too large to decompress on the event loop. */
-function atOnce(codec: Codec, records: Uint8Array): Uint8Array | undefined {
-  if (records.length > COMPRESSED_AT_ONCE_BYTES_MAX) return undefined;
+function decompressInline(codec: Codec, records: Uint8Array): Uint8Array | undefined {
+  if (records.length > SYNC_INPUT_BYTES_MAX) return undefined;
   try {
-    return codec.decompressSync(records, { maxOutputLength: AT_ONCE_BYTES_MAX });
+    return codec.decompressSync(records, { maxOutputLength: SYNC_OUTPUT_BYTES_MAX });
   } catch (error) {
     if (isTooLarge(error)) return undefined;
     throw error;
   }
 }
 
-function inTurn(codec: Codec, records: Uint8Array): Promise<Uint8Array> {
-  const bounds = { maxOutputLength: DECOMPRESSED_BYTES_MAX, chunkSize: STEP_BYTES };
+function decompressQueued(codec: Codec, records: Uint8Array): Promise<Uint8Array> {
+  const bounds = { maxOutputLength: DECOMPRESSED_BYTES_MAX, chunkSize: CHUNK_BYTES };
   const next = last.then(() => codec.decompress(records, bounds));
   last = next.catch(() => undefined);
   return next;
 }
 
-function refusal(cause: unknown): BellwetherError {
+function decompressionError(cause: unknown): BellwetherError {
   if (isTooLarge(cause)) {
     const limit = String(DECOMPRESSED_BYTES_MAX);
     const message = `the decompressed record batch exceeds the limit of ${limit} bytes`;

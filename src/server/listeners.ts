@@ -56,7 +56,7 @@ export interface ListenerOptions {
   /** TLS configuration. If undefined, the listener uses plaintext. */
   readonly tls: Tls | undefined;
   readonly onWarning: (text: string) => void;
-  readonly onDefect: (error: unknown) => void;
+  readonly onInternalError: (error: unknown) => void;
 }
 
 /**
@@ -72,7 +72,7 @@ export async function openPeerListener(address: string, options: ListenerOptions
     tls,
     onWarning,
   });
-  return bound(server, address, closers);
+  return bindListener(server, address, closers);
 }
 
 /**
@@ -90,12 +90,12 @@ export async function openClientListener(
   const server = createGrpcServer({
     channelOptions: serverOptions('client'),
     tls,
-    halfSent: { bytesMax: LIMITS.halfSentBytesMax, stallMsMax: LIMITS.halfSentStallMsMax },
-    unread: { bytesMax: LIMITS.unreadBytesMax, stallMsMax: LIMITS.unreadStallMsMax },
+    partialRequests: { bytesMax: LIMITS.partialRequestBytesMax, stallMsMax: LIMITS.partialRequestStallMsMax },
+    unreadResponses: { bytesMax: LIMITS.unreadBytesMax, stallMsMax: LIMITS.unreadStallMsMax },
     onWarning,
   });
   prepare(server);
-  return bound(server, address, closers);
+  return bindListener(server, address, closers);
 }
 
 export interface KafkaListener {
@@ -106,8 +106,8 @@ export interface KafkaListener {
 
 /** @throws BellwetherError ADDRESS_UNAVAILABLE */
 export async function openKafkaListener(address: string, options: ListenerOptions): Promise<KafkaListener> {
-  const { closers, tls, onDefect } = options;
-  const server = new KafkaServer(onDefect, tls);
+  const { closers, tls, onInternalError } = options;
+  const server = new KafkaServer(onInternalError, tls);
   closers.push(() => server.close(CLOSE_GRACE_MS));
   const port = await server.listen(address);
   return { server, address: `${splitAddress(address).host}:${String(port)}` };
@@ -128,13 +128,17 @@ export interface HttpListener {
  * @throws BellwetherError ADDRESS_UNAVAILABLE
  */
 export async function openHttpListener(address: string, options: ListenerOptions): Promise<HttpListener> {
-  const { closers, onDefect } = options;
+  const { closers, onInternalError } = options;
   const tls = isLoopback(address) ? undefined : options.tls;
-  const server = new HttpServer(STARTING_ROUTES, { onDefect, tls });
+  const server = new HttpServer(STARTING_ROUTES, { onInternalError, tls });
   closers.push(() => server.close());
   const port = await server.listen(address);
-  const taken = `${splitAddress(address).host}:${String(port)}`;
-  return { server, address: taken, url: `${tls === undefined ? 'http' : 'https'}://${reachable(taken)}` };
+  const boundAddress = `${splitAddress(address).host}:${String(port)}`;
+  return {
+    server,
+    address: boundAddress,
+    url: `${tls === undefined ? 'http' : 'https'}://${reachable(boundAddress)}`,
+  };
 }
 
 /**
@@ -145,7 +149,7 @@ export function reachable(address: string): string {
   return WILDCARD.test(host) ? `${hostname()}:${String(port)}` : address;
 }
 
-async function bound(server: GrpcServer, address: string, closers: Closers): Promise<Listener> {
+async function bindListener(server: GrpcServer, address: string, closers: Closers): Promise<Listener> {
   closers.push(() => server.close(CLOSE_GRACE_MS));
   const port = await server.bind(address);
   return { server, address: `${splitAddress(address).host}:${String(port)}` };

@@ -1,10 +1,10 @@
 /** External listeners, for clients outside the brokers' own network, such as a container network. */
 
 import type { Broker } from '../broker/broker.js';
-import type { OutsideAddresses } from '../broker/base/peer-port.js';
+import type { ExternalAddresses } from '../broker/base/peer-port.js';
 import type { BrokerConfig } from './broker-config.js';
 import type { HealthService } from '../rpc/health.js';
-import { reachOf, withHintFor } from '../service/call/reach.js';
+import { advertisedListenersOf, withAdvertisedLeader } from '../service/call/advertised-listeners.js';
 import { createService } from '../service/service.js';
 import {
   type ListenerOptions,
@@ -21,12 +21,12 @@ type Config = Pick<
 >;
 
 export class OutsideListeners {
-  #addresses: OutsideAddresses | undefined;
+  #addresses: ExternalAddresses | undefined;
   #health: HealthService | undefined;
   #serveKafka: () => void = () => undefined;
 
   /** The advertised addresses of the external listeners, or undefined if none is open. */
-  get addresses(): OutsideAddresses | undefined {
+  get addresses(): ExternalAddresses | undefined {
     return this.#addresses;
   }
 
@@ -40,14 +40,14 @@ export class OutsideListeners {
     const { outsideListen, outsideAdvertise, kafkaOutsideListen, kafkaOutsideAdvertise } = config;
     if (outsideListen === undefined && kafkaOutsideListen === undefined) return;
     const service = createService(broker, clientState, 'outside');
-    const reach = reachOf(broker, 'outside');
+    const advertisedListeners = advertisedListenersOf(broker, 'outside');
     let [address, kafkaAddress] = ['', ''];
     if (outsideListen !== undefined) {
-      const { onDefect } = options;
+      const { onInternalError } = options;
       const clients = await openClientListener(outsideListen, options, (server) => {
         const health = serveClients(server, service, {
-          onDefect,
-          told: (error) => withHintFor(reach, error),
+          onInternalError,
+          mapError: (error) => withAdvertisedLeader(advertisedListeners, error),
         });
         server.onClose(() => health.close());
         this.#health = health;

@@ -17,7 +17,7 @@ import type { FileSystem } from '../storage/fs/file-system.js';
  * Sampling interval for file descriptor counts, and the window over which event loop delay percentiles are
  * computed.
  */
-const LOOK_MS = 10_000;
+const SAMPLE_INTERVAL_MS = 10_000;
 /** Period of the timer that measures event loop delay. */
 const DELAY_RESOLUTION_MS = 20;
 const PERCENTILES = [50, 99, 100] as const;
@@ -38,7 +38,7 @@ export function addProcessMetrics(
   files: Pick<FileSystem, 'list' | 'readFile'>,
 ): () => void {
   const startSeconds = Date.now() / 1_000 - process.uptime();
-  registry.kept(
+  registry.collect(
     'counter',
     'process_cpu_seconds_total',
     'User and system CPU time used by the process, in seconds.',
@@ -47,10 +47,13 @@ export function addProcessMetrics(
       return (user + system) / 1e6;
     },
   );
-  registry.kept('gauge', 'process_resident_memory_bytes', 'Resident set size of the process, in bytes.', () =>
-    process.memoryUsage.rss(),
+  registry.collect(
+    'gauge',
+    'process_resident_memory_bytes',
+    'Resident set size of the process, in bytes.',
+    () => process.memoryUsage.rss(),
   );
-  registry.kept(
+  registry.collect(
     'gauge',
     'process_start_time_seconds',
     'Start time of the process, in seconds since the Unix epoch.',
@@ -80,7 +83,7 @@ function watchCollections(registry: Registry): () => void {
 function watchDelays(registry: Registry): () => void {
   const delays = monitorEventLoopDelay({ resolution: DELAY_RESOLUTION_MS });
   let seconds = PERCENTILES.map(() => 0);
-  registry.keptSeries(
+  registry.collectSeries(
     'gauge',
     'event_loop_delay_seconds',
     'Event loop delay in seconds over the last 10 s, by percentile. Percentile 100 is the maximum.',
@@ -96,7 +99,7 @@ function watchDelays(registry: Registry): () => void {
       Math.max(0, delays.percentile(each) / 1e9 - DELAY_RESOLUTION_MS / 1_000),
     );
     delays.reset();
-  }, LOOK_MS).unref();
+  }, SAMPLE_INTERVAL_MS).unref();
   delays.enable();
   return () => {
     clearInterval(timer);
@@ -107,22 +110,22 @@ function watchDelays(registry: Registry): () => void {
 /** Registers the file descriptor gauges. They are read from /proc on Linux and omitted on other platforms. */
 function watchDescriptors(registry: Registry, files: Pick<FileSystem, 'list' | 'readFile'>): () => void {
   let open: number | undefined;
-  let most: number | undefined;
-  const look = async (): Promise<void> => {
+  let limit: number | undefined;
+  const poll = async (): Promise<void> => {
     open = (await files.list('/proc/self/fd').catch(() => undefined))?.length;
     const limits = await files.readFile('/proc/self/limits').catch(() => undefined);
     const soft = /^Max open files +(\d+)/m.exec(Buffer.from(limits ?? []).toString())?.[1];
-    most = soft === undefined ? undefined : Number(soft);
+    limit = soft === undefined ? undefined : Number(soft);
   };
   const add = (name: string, help: string, read: () => number | undefined): void => {
-    registry.keptSeries('gauge', name, help, () => {
+    registry.collectSeries('gauge', name, help, () => {
       const value = read();
       return value === undefined ? [] : [{ labels: {}, value }];
     });
   };
   add('process_open_fds', 'Number of open file descriptors, including sockets.', () => open);
-  add('process_max_fds', 'Soft limit on the number of open file descriptors.', () => most);
-  const timer = setInterval(() => void look(), LOOK_MS).unref();
-  void look();
+  add('process_max_fds', 'Soft limit on the number of open file descriptors.', () => limit);
+  const timer = setInterval(() => void poll(), SAMPLE_INTERVAL_MS).unref();
+  void poll();
   return () => clearInterval(timer);
 }

@@ -26,12 +26,12 @@ import { dialWith, type Tls } from '../security/tls.js';
 import { fromServiceError } from '../wire/status.js';
 import { senderOf } from '../rpc/peers/convert-raft.js';
 import { openTls, type StartOptions } from './start-broker.js';
-import { openFolder } from './storage.js';
+import { lockDataDirectory } from './storage.js';
 
 /** Timeout for a request to one peer. */
-const ANSWER_MS_MAX = 5_000;
+const REQUEST_TIMEOUT_MS = 5_000;
 /** Error reasons that reflect a decision by the cluster, so that retrying on another peer would not help. */
-const DECIDED: readonly string[] = ['CLUSTER_MISMATCH', 'BROKER_CHANGE_REFUSED', 'BROKER_NOT_FOUND'];
+const FINAL_REASONS: readonly string[] = ['CLUSTER_MISMATCH', 'BROKER_CHANGE_REFUSED', 'BROKER_NOT_FOUND'];
 
 type RejoinOptions = Pick<StartOptions, 'log'> & { readonly config: BrokerConfig };
 
@@ -60,22 +60,22 @@ export async function rejoin(
   void stopped.then(() => {
     isStopped = true;
   });
-  const data = await openFolder({ config, bootstrap: [] }, true);
+  const data = await lockDataDirectory({ config, bootstrap: [] }, true);
   const tls = await openTls(options);
-  const cluster = new ClusterFromOutside(options, data, tls);
+  const cluster = new RejoinClient(options, data, tls);
   try {
-    const incarnation = nextOf(data.incarnation);
-    for (let saidMs = performance.now(); !(await cluster.takesBack(incarnation, cause));) {
-      if (performance.now() - saidMs >= LIMITS.waitLogMs) {
-        saidMs = performance.now();
+    const incarnation = nextIncarnation(data.incarnation);
+    for (let loggedMs = performance.now(); !(await cluster.tryRejoin(incarnation, cause));) {
+      if (performance.now() - loggedMs >= LIMITS.waitLogMs) {
+        loggedMs = performance.now();
         log('warn', 'waiting for the other brokers to remove the replicas of the lost disk', {
-          last: cluster.lastAnswer,
+          last: cluster.lastResponse,
         });
       }
       await delay(LIMITS.rejoinRetryMs);
       if (isStopped) return false;
     }
-    await data.startOver(incarnation);
+    await data.reinitialize(incarnation);
     return true;
   } finally {
     cluster.close();
@@ -85,7 +85,7 @@ export async function rejoin(
 }
 
 /** Submits metadata commands to the other brokers while this broker is not participating in the cluster. */
-class ClusterFromOutside {
+class RejoinClient {
   readonly #config: BrokerConfig;
   readonly #peers: ReadonlyMap<string, RaftServiceClient>;
   /**
@@ -93,7 +93,7 @@ class ClusterFromOutside {
    * registered.
    */
   #incarnation: string;
-  lastAnswer = 'no response yet';
+  lastResponse = 'no response yet';
 
   constructor({ config }: RejoinOptions, { incarnation }: DataDirectory, tls: Tls | undefined) {
     this.#config = config;
@@ -118,16 +118,16 @@ class ClusterFromOutside {
    * @returns Whether the cluster has registered the incarnation `next`.
    * @throws BellwetherError with the reason of `cause` if the cluster rejects the rejoin permanently.
    */
-  async takesBack(next: string, cause: BellwetherError): Promise<boolean> {
+  async tryRejoin(next: string, cause: BellwetherError): Promise<boolean> {
     const { id, listen, advertise = listen, rack } = this.#config;
     const disk = { incarnation: next, address: advertise, peerAddress: this.#peerAddress, rack };
-    const refusal = await this.#submit({ kind: 'registerBroker', id, ...disk }, next);
-    if (refusal === undefined) return true;
-    if (refusal.reason !== 'CLUSTER_MISMATCH') return false;
-    if (refusal.metadata['status'] === 'REPLACING') return false;
-    if (refusal.metadata['status'] !== 'ACTIVE') throw notTakenBack(cause, refusal);
-    const objection = await this.#submit({ kind: 'replaceBroker', id }, next);
-    if (objection?.reason === 'BROKER_CHANGE_REFUSED') throw notTakenBack(cause, objection);
+    const rejection = await this.#submit({ kind: 'registerBroker', id, ...disk }, next);
+    if (rejection === undefined) return true;
+    if (rejection.reason !== 'CLUSTER_MISMATCH') return false;
+    if (rejection.metadata['status'] === 'REPLACING') return false;
+    if (rejection.metadata['status'] !== 'ACTIVE') throw rejoinRejected(cause, rejection);
+    const replaceError = await this.#submit({ kind: 'replaceBroker', id }, next);
+    if (replaceError?.reason === 'BROKER_CHANGE_REFUSED') throw rejoinRejected(cause, replaceError);
     return false;
   }
 
@@ -141,22 +141,22 @@ class ClusterFromOutside {
    */
   async #submit(command: ClusterCommand, next: string): Promise<BellwetherError | undefined> {
     // This error is returned if there are no peers, because only other brokers can remove the old incarnation.
-    let refusal = new BellwetherError('CLUSTER_MISMATCH', 'the cluster has no other broker');
+    let rejection = new BellwetherError('CLUSTER_MISMATCH', 'the cluster has no other broker');
     for (const peer of this.#peers.keys()) {
       try {
-        checkResult(await this.#ask(peer, encodeCommand(command), next));
+        checkResult(await this.#send(peer, encodeCommand(command), next));
         return undefined;
       } catch (error) {
         if (!(error instanceof BellwetherError)) throw error;
-        refusal = error;
-        this.lastAnswer = `${peer}: ${error.message}`;
-        if (DECIDED.includes(error.reason)) return error;
+        rejection = error;
+        this.lastResponse = `${peer}: ${error.message}`;
+        if (FINAL_REASONS.includes(error.reason)) return error;
       }
     }
-    return refusal;
+    return rejection;
   }
 
-  async #ask(peer: string, payload: Uint8Array, next: string): Promise<Uint8Array> {
+  async #send(peer: string, payload: Uint8Array, next: string): Promise<Uint8Array> {
     try {
       return await this.#call(peer, payload);
     } catch (error) {
@@ -181,7 +181,7 @@ class ClusterFromOutside {
       peer,
     );
     const request = { sender, groupId: CLUSTER_GROUP, kind: ENTRY_KIND.CLUSTER_COMMAND, payload };
-    const deadline = Date.now() + ANSWER_MS_MAX;
+    const deadline = Date.now() + REQUEST_TIMEOUT_MS;
     return new Promise((resolve, reject) => {
       this.#peers.get(peer)?.submit(request, new Metadata(), { deadline }, (error, response) => {
         if (error === null) resolve(response.result);
@@ -191,7 +191,7 @@ class ClusterFromOutside {
   }
 }
 
-function notTakenBack(cause: BellwetherError, { message }: BellwetherError): BellwetherError {
+function rejoinRejected(cause: BellwetherError, { message }: BellwetherError): BellwetherError {
   const text = `${cause.message}; the broker cannot rejoin with an empty data directory: ${message}`;
   return new BellwetherError(cause.reason, text, { metadata: cause.metadata, cause });
 }
@@ -200,7 +200,7 @@ function notTakenBack(cause: BellwetherError, { message }: BellwetherError): Bel
  * Derives the next incarnation deterministically, so that an interrupted rejoin resumes with the incarnation that
  * the cluster has already registered.
  */
-function nextOf(incarnation: string): string {
+function nextIncarnation(incarnation: string): string {
   const hex = createHash('sha256').update(`after ${incarnation}`).digest('hex');
   return [0, 8, 12, 16, 20].map((from, i, starts) => hex.slice(from, starts[i + 1] ?? 32)).join('-');
 }

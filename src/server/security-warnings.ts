@@ -7,7 +7,7 @@ import { type BrokerConfig, exposedListeners } from './broker-config.js';
 import type { Tls } from '../security/tls.js';
 
 /** A warning is issued if a certificate expires within this number of days. */
-const DAYS_LEFT_MIN = 30;
+const EXPIRY_WARNING_DAYS = 30;
 const DAY_MS = 86_400_000;
 
 export function securityWarnings(
@@ -30,7 +30,7 @@ export function securityWarnings(
     );
   }
   if (tls.problem !== undefined) warnings.push(`failed to reload the TLS certificates: ${tls.problem}`);
-  if (tls.validUntilMs < Date.now() + DAYS_LEFT_MIN * DAY_MS) {
+  if (tls.validUntilMs < Date.now() + EXPIRY_WARNING_DAYS * DAY_MS) {
     const end = new Date(tls.validUntilMs).toISOString();
     warnings.push(
       `a certificate expires at ${end}: renew the broker or CA certificate in ${config.tlsDir ?? ''}`,

@@ -8,8 +8,8 @@
 import { Broker } from '../broker/broker.js';
 import type { BrokerOptions } from '../broker/base/broker-options.js';
 import { systemClock } from '../broker/base/clock.js';
-import { hasFailed, isStopping } from '../broker/base/errors.js';
-import type { OutsideAddresses } from '../broker/base/peer-port.js';
+import { brokerFailed, shuttingDown } from '../broker/base/errors.js';
+import type { ExternalAddresses } from '../broker/base/peer-port.js';
 import { PeerHandler } from '../broker/peer-handler.js';
 import { register } from '../broker/registration.js';
 import type { BrokerConfig } from './broker-config.js';
@@ -18,10 +18,10 @@ import type { BellwetherError } from '../errors/bellwether-error.js';
 import { BrokerMetrics } from '../metrics/broker-metrics.js';
 import { PeerService } from '../rpc/peers/peer-service.js';
 import { GrpcPeerTransport } from '../rpc/peers/peer-transport.js';
-import { isOfBroker } from '../security/identity.js';
+import { isBrokerCertificate } from '../security/identity.js';
 import { brokerFiles } from '../security/tls-files.js';
 import { Tls } from '../security/tls.js';
-import { reachOf, withHintFor } from '../service/call/reach.js';
+import { advertisedListenersOf, withAdvertisedLeader } from '../service/call/advertised-listeners.js';
 import { createService, type Service } from '../service/service.js';
 import { packageVersion } from '../base/version.js';
 import { useNativeCrc32c } from '../wire/native-crc32c.js';
@@ -40,7 +40,7 @@ import {
   serveClients,
   servePeers,
 } from './listeners.js';
-import { observe } from './observation.js';
+import { startMonitoring } from './monitoring.js';
 import { OutsideListeners } from './outside-listeners.js';
 import { securityWarnings } from './security-warnings.js';
 import { openStorage, type Storage, type StorageOptions } from './storage.js';
@@ -70,7 +70,7 @@ export interface BoundBroker {
   /** URL of the web console, or undefined if it is disabled. */
   readonly consoleUrl: string | undefined;
   /** Advertised addresses of the external listeners, or undefined if there are none. */
-  readonly outside: OutsideAddresses | undefined;
+  readonly outside: ExternalAddresses | undefined;
   /**
    * Joins the cluster. `peerAddresses` maps broker IDs to their known peer addresses. An entry for this broker
    * overrides its listen address as the address that it advertises to peers.
@@ -97,7 +97,7 @@ export interface RunningBroker {
    */
   drain(): Promise<number>;
   /** Cuts and restores this broker's side of the link to a peer, for fault injection in tests. */
-  readonly links: { sever(peer: string): void; mend(peer: string): void };
+  readonly links: { sever(peer: string): void; restore(peer: string): void };
   /** Shuts down gracefully: rejects new requests, ends in-flight requests and flushes all data to disk. */
   close(): Promise<void>;
 }
@@ -121,11 +121,11 @@ export async function bindBroker(options: StartOptions): Promise<BoundBroker> {
   try {
     tls = await openTls(options);
     const metrics = new BrokerMetrics();
-    const onDefect = defectLog(log, metrics);
+    const onInternalError = internalErrorLogger(log, metrics);
     const onWarning = (text: string): void => {
       log('warn', text);
     };
-    const listening = { closers, tls, onWarning, onDefect };
+    const listening = { closers, tls, onWarning, onInternalError };
     const http =
       config.httpListen === undefined ? undefined : await openHttpListener(config.httpListen, listening);
     const storage = await openStorage(options, closers, metrics);
@@ -142,7 +142,7 @@ export async function bindBroker(options: StartOptions): Promise<BoundBroker> {
     const { broker, clientState, start } = assemble(
       options,
       storage,
-      { peers, clients, advertised, kafka, outside, http, metrics, onDefect, tls },
+      { peers, clients, advertised, kafka, outside, http, metrics, onInternalError, tls },
       close,
     );
     await outside.open(broker, clientState, config, listening);
@@ -172,14 +172,17 @@ export async function openTls({
   return tlsDir === undefined ? undefined : Tls.open(brokerFiles(tlsDir), { log, allowPlaintext });
 }
 
-function defectLog(log: StartOptions['log'], { defects }: BrokerMetrics): (error: unknown) => void {
+function internalErrorLogger(
+  log: StartOptions['log'],
+  { internalErrors }: BrokerMetrics,
+): (error: unknown) => void {
   return (error) => {
-    defects.add();
+    internalErrors.add();
     log('error', 'internal error', { error: error instanceof Error ? error.stack : String(error) });
   };
 }
 
-interface Addressed {
+interface BoundListeners {
   readonly peers: Listener;
   readonly clients: Listener;
   /** Address (HOST:PORT) that is advertised to clients. */
@@ -189,27 +192,27 @@ interface Addressed {
   readonly tls: Tls | undefined;
   readonly http: HttpListener | undefined;
   readonly metrics: BrokerMetrics;
-  readonly onDefect: (error: unknown) => void;
+  readonly onInternalError: (error: unknown) => void;
 }
 
 /** Creates the broker and registers its services on the listeners. The returned `start` function starts it. */
 function assemble(
   options: StartOptions,
   storage: Storage,
-  addressed: Addressed,
+  bound: BoundListeners,
   close: () => Promise<void>,
 ): Pick<BoundBroker, 'start'> & { readonly broker: Broker; readonly clientState: ClientState } {
   const { config, log, onFatal } = options;
-  const { peers, clients, outside, tls, metrics, onDefect, advertised: address } = addressed;
+  const { peers, clients, outside, tls, metrics, onInternalError, advertised: address } = bound;
   const transport = new GrpcPeerTransport({ tls, onWarning: (text) => log('warn', text) });
   // Filled in by `start`, because ephemeral ports are known only after all brokers have bound.
   const peerAddresses = new Map<string, string>();
   // Peers must detect a stopped or failed broker as down even if its process keeps running.
-  const cutOff = (): void => {
+  const disconnectPeers = (): void => {
     transport.close();
     peerService.close();
   };
-  const broker = new Broker(brokerOptions(config, storage, addressed, peerAddresses), {
+  const broker = new Broker(brokerOptions(config, storage, bound, peerAddresses), {
     clock: systemClock,
     journal: storage.journal,
     freeBytes: storage.freeBytes,
@@ -225,8 +228,8 @@ function assemble(
       outside.setServing(serving);
     },
     onFatal: (error) => {
-      endStreams(broker, clientState, hasFailed(config.id, error), 'fail');
-      cutOff();
+      closeStreams(broker, clientState, brokerFailed(config.id, error), 'fail');
+      disconnectPeers();
       onFatal(error);
     },
   });
@@ -234,30 +237,30 @@ function assemble(
   const events = new PeerHandler(broker);
   const peerService = new PeerService({
     events,
-    onDefect,
-    onHeard: (peer) => transport.heard(peer),
+    onInternalError,
+    onPeerContact: (peer) => transport.reconnectNow(peer),
     hosts: () => hostsOf(peerAddresses, broker),
   });
-  serveBrokers(addressed, broker, clientState, peerService, peerAddresses);
+  serveBrokers(bound, broker, clientState, peerService, peerAddresses);
   const service = createService(broker, clientState);
-  const health = serveClients(clients.server, service, { onDefect });
+  const health = serveClients(clients.server, service, { onInternalError });
   clients.server.onClose(() => {
     health.close();
-    endStreams(broker, clientState, isStopping(config.id), 'stop');
+    closeStreams(broker, clientState, shuttingDown(config.id), 'stop');
   });
   peers.server.onClose(() => {
     broker.stop();
-    cutOff();
+    disconnectPeers();
   });
   const start: BoundBroker['start'] = (addressBook) => {
     for (const [peer, peerAt] of addressBook) peerAddresses.set(peer, peerAt);
     broker.start();
     transport.start(events, peerService);
     broker.peers.start();
-    const parts = { ...addressed, broker, clientState };
+    const parts = { ...bound, broker, clientState };
     const console = consoleOf({ ...parts, service, config });
-    peers.server.onClose(observe({ ...parts, transport, journal: storage.journal, console }));
-    const ready = takePart(broker, service, addressed);
+    peers.server.onClose(startMonitoring({ ...parts, transport, journal: storage.journal, console }));
+    const ready = joinCluster(broker, service, bound);
     const drain = async (): Promise<number> => (await broker.drain.run(DRAIN_MS_MAX)).length;
     return { id: config.id, address, broker, ready, drain, links: transport, close };
   };
@@ -269,17 +272,17 @@ function assemble(
  * console users.
  */
 function serveBrokers(
-  { peers, onDefect }: Addressed,
+  { peers, onInternalError }: BoundListeners,
   broker: Broker,
   clientState: ClientState,
   peerService: PeerService,
   peerAddresses: ReadonlyMap<string, string>,
 ): void {
   servePeers(peers, peerService, createService(broker, clientState, 'peers'), {
-    onDefect,
-    told: (error) => withHintFor(reachOf(broker, 'peers'), error),
+    onInternalError,
+    mapError: (error) => withAdvertisedLeader(advertisedListenersOf(broker, 'peers'), error),
     isBroker: (certificate) =>
-      isOfBroker(certificate, broker.cluster.state.brokers.keys(), hostsOf(peerAddresses, broker)),
+      isBrokerCertificate(certificate, broker.cluster.state.brokers.keys(), hostsOf(peerAddresses, broker)),
   });
 }
 
@@ -287,9 +290,13 @@ function serveBrokers(
  * Registers the broker in the cluster metadata and then starts serving Kafka clients. Returns early if the broker
  * fails.
  */
-async function takePart(broker: Broker, service: Service, { kafka, outside }: Addressed): Promise<void> {
+async function joinCluster(
+  broker: Broker,
+  service: Service,
+  { kafka, outside }: BoundListeners,
+): Promise<void> {
   const isRegistered = await register(broker);
-  broker.readiness.look();
+  broker.readiness.update();
   if (!isRegistered) return;
   await broker.features.settled();
   await broker.disk.space.firstCheck;
@@ -308,7 +315,7 @@ function hostsOf(peerAddresses: ReadonlyMap<string, string>, { cluster }: Broker
 function brokerOptions(
   config: StartOptions['config'],
   { data }: Storage,
-  { peers, kafka, outside, tls, advertised }: Addressed,
+  { peers, kafka, outside, tls, advertised }: BoundListeners,
   peerAddresses: ReadonlyMap<string, string>,
 ): BrokerOptions {
   return {
@@ -332,12 +339,12 @@ function brokerOptions(
     featureLevelDelayMs: config.featureLevelDelayMs,
     version: packageVersion(),
     warnings: () => securityWarnings(config, tls),
-    certificatesEndMs: () => tls?.validUntilMs,
+    certificateExpiryMs: () => tls?.validUntilMs,
   };
 }
 
 /** Closes all client streams: immediately for 'fail', or after responding to accepted requests for 'stop'. */
-function endStreams(
+function closeStreams(
   broker: Broker,
   { streams }: ClientState,
   error: BellwetherError,

@@ -1,10 +1,10 @@
 /** Opens a broker's on-disk state: the data directory and its journal. */
 
 import { randomUUID } from 'node:crypto';
-import { KNOWN_FORMS } from '../broker/base/known-forms.js';
+import { FORMAT_CHECKS } from '../broker/base/format-checks.js';
 import type { BrokerConfig } from './broker-config.js';
 import type { BrokerMetrics } from '../metrics/broker-metrics.js';
-import type { GroupId } from '../raft/types.js';
+import type { RaftGroupId } from '../raft/types.js';
 import { type DataDirectory, openDataDirectory } from '../storage/data-directory.js';
 import { lockDirectory } from '../storage/fs/directory-lock.js';
 import type { RecoveredGroup } from '../storage/journal/journal-replay.js';
@@ -30,7 +30,7 @@ export interface Storage {
   readonly freeBytes: () => Promise<number>;
   readonly data: DataDirectory;
   readonly journal: Journal;
-  readonly recovered: ReadonlyMap<GroupId, RecoveredGroup>;
+  readonly recovered: ReadonlyMap<RaftGroupId, RecoveredGroup>;
 }
 
 /**
@@ -38,7 +38,7 @@ export interface Storage {
  *
  * @throws BellwetherError Any error of `openDataDirectory`.
  */
-export function openFolder(
+export function lockDataDirectory(
   { config, bootstrap }: StorageOptions,
   mayLackJournal = false,
 ): Promise<DataDirectory> {
@@ -67,13 +67,13 @@ export async function openStorage(
 ): Promise<Storage> {
   const { config, journalPreallocateBytes } = options;
   const fileSystem = createNodeFileSystem();
-  const data = await openFolder(options);
+  const data = await lockDataDirectory(options);
   closers.push(() => data.release());
   const { journal, groups } = await Journal.open({
     fileSystem,
     directory: data.journalDirectory,
     incarnation: data.incarnation,
-    forms: KNOWN_FORMS,
+    formatValidator: FORMAT_CHECKS,
     ballastBytes: BALLAST_BYTES,
     timeWrite: (bytes) => {
       const startMs = performance.now();

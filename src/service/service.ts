@@ -5,7 +5,7 @@
  */
 
 import type { Broker } from '../broker/broker.js';
-import { asDefect } from '../broker/base/errors.js';
+import { asInternalError } from '../broker/base/errors.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { type Access, accessOf } from './call/access.js';
 import { addBroker, checkBrokerStop, listBrokers, removeBroker, replaceBroker } from './cluster/brokers.js';
@@ -22,12 +22,16 @@ import {
   watchLeadership,
 } from './cluster/leadership.js';
 import { openGroupStream } from './groups/group-stream.js';
-import { measured } from './call/measured.js';
+import { withRequestMetrics } from './call/request-metrics.js';
 import { beginLogin, followLogin } from './auth/login.js';
 import type { Call, Caller, CallOptions } from './call/operation.js';
-import { type Reach, reachOf, type Side } from './call/reach.js';
+import {
+  type AdvertisedListeners,
+  advertisedListenersOf,
+  type ListenerScope,
+} from './call/advertised-listeners.js';
 import { openProduceStream } from './records/produce-stream.js';
-import { type Rule, RIGHTS_ASKED } from './call/rights.js';
+import { type Rule, AUTHORIZATION_RULES } from './call/authorization-rules.js';
 import { deleteRecords, fetch, initProducer, listOffset, produce } from './records/records.js';
 import { fetchPartitions } from './records/fetch-partitions.js';
 import { listGroups } from './groups/group-list.js';
@@ -159,13 +163,17 @@ export type Service = Bound<typeof OPERATIONS> & Bound<typeof DESCRIPTIONS>;
  *
  * @param scope The network that the callers connect from, which selects the broker addresses advertised to them.
  */
-export function createService(broker: Broker, clientState: ClientState, side: Side = 'inside'): Service {
-  const reach = reachOf(broker, side);
+export function createService(
+  broker: Broker,
+  clientState: ClientState,
+  scope: ListenerScope = 'inside',
+): Service {
+  const advertisedListeners = advertisedListenersOf(broker, scope);
   return {
-    ...bind({ broker, clientState, reach }, OPERATIONS, RIGHTS_ASKED, () => {
+    ...bind({ broker, clientState, advertisedListeners }, OPERATIONS, AUTHORIZATION_RULES, () => {
       broker.checkServing();
     }),
-    ...bind({ broker, clientState, reach }, DESCRIPTIONS, RIGHTS_ASKED, () => undefined),
+    ...bind({ broker, clientState, advertisedListeners }, DESCRIPTIONS, AUTHORIZATION_RULES, () => undefined),
   };
 }
 
@@ -173,33 +181,38 @@ function bind<O extends Readonly<Record<string, Operation>>>(
   {
     broker,
     clientState,
-    reach,
-  }: { readonly broker: Broker; readonly clientState: ClientState; readonly reach: Reach },
+    advertisedListeners,
+  }: {
+    readonly broker: Broker;
+    readonly clientState: ClientState;
+    readonly advertisedListeners: AdvertisedListeners;
+  },
   operations: O,
   rules: Rules<O>,
   check: () => void,
 ): Bound<O> {
   const bound = Object.entries(operations).map(([name, run]) => {
     const rule: Rule<never> = rules[name as keyof O];
-    const call = measured(broker, name);
+    const call = withRequestMetrics(broker, name);
     const operation = (caller: Caller, request: never, { timeoutMs, signal, onDelivered }: CallOptions) =>
       call(() => {
         check();
-        const admit = (): Access => {
+        const authorize = (): Access => {
           const access = accessOf(broker, clientState.callers, caller);
           rule(access, request);
           return access;
         };
-        const whenRefused: Call['whenRefused'] = (end) => watchRefusal(clientState, admit, end);
+        const onAccessRevoked: Call['onAccessRevoked'] = (end) =>
+          watchAuthorization(clientState, authorize, end);
         return run(broker, request, {
           caller,
           clientState,
           timeoutMs,
           signal,
           onDelivered,
-          reach,
-          access: admit(),
-          whenRefused,
+          advertisedListeners,
+          access: authorize(),
+          onAccessRevoked,
         });
       });
     return [name, operation];
@@ -208,18 +221,18 @@ function bind<O extends Readonly<Record<string, Operation>>>(
 }
 
 /** Runs `authorize` again after each user change, and calls `end` with the first error that it throws. */
-function watchRefusal(
+function watchAuthorization(
   { callers }: ClientState,
-  admit: () => void,
+  authorize: () => void,
   end: (error: BellwetherError) => void,
 ): () => void {
-  const leave = callers.changes.watch(() => {
+  const unsubscribe = callers.changes.watch(() => {
     try {
-      admit();
+      authorize();
     } catch (error) {
-      leave();
-      end(error instanceof BellwetherError ? error : asDefect(error));
+      unsubscribe();
+      end(error instanceof BellwetherError ? error : asInternalError(error));
     }
   });
-  return leave;
+  return unsubscribe;
 }

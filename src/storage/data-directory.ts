@@ -11,8 +11,14 @@ import type { DirectoryLock } from './fs/directory-lock.js';
 import type { FileSystem } from './fs/file-system.js';
 import { createJournalFile, FILE_HEADER_BYTES, listJournalFiles } from './format/journal-file.js';
 import { journalHoldsFrames } from './journal/journal-recovery.js';
-import { attempt, endMissing, listNames, ofAnotherRelease, storageCorrupt } from './fs/storage-errors.js';
-import { probeWritable, usable } from './fs/usable-directory.js';
+import {
+  attempt,
+  journalTailMissing,
+  listNames,
+  unsupportedFormatError,
+  storageCorrupt,
+} from './fs/storage-errors.js';
+import { probeWritable, accessDirectory } from './fs/usable-directory.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { FEATURE_LEVEL, FEATURE_LEVEL_FIRST } from '../base/feature-level.js';
 import type { BrokerId } from '../raft/types.js';
@@ -62,7 +68,7 @@ export interface DataDirectory {
    * Deletes all data and reinitializes the directory with a new incarnation, for a broker that rejoins its cluster.
    * The cluster must already have removed the old replicas. Release and reopen the directory afterwards.
    */
-  startOver(incarnation: string): Promise<void>;
+  reinitialize(incarnation: string): Promise<void>;
   /** Releases the directory lock. Close the journal first. */
   release(): Promise<void>;
 }
@@ -93,14 +99,14 @@ interface Identity {
 export async function openDataDirectory(options: DataDirectoryOptions): Promise<DataDirectory> {
   const { fileSystem, directory } = options;
   const journalDirectory = `${directory}/journal`;
-  await usable(directory, () => fileSystem.makeDirectory(directory));
+  await accessDirectory(directory, () => fileSystem.makeDirectory(directory));
   const lock = await options.lock(directory);
   try {
     const path = `${directory}/broker.json`;
-    const bytes = await usable(directory, () => fileSystem.readFile(path));
+    const bytes = await accessDirectory(directory, () => fileSystem.readFile(path));
     let identity =
       bytes === undefined
-        ? await begin(options, path, journalDirectory)
+        ? await initialize(options, path, journalDirectory)
         : await resume(options, parseIdentity(path, bytes, options.featureLevel), journalDirectory);
     const { incarnation, brokers: bootstrapVoters } = identity;
     const raiseFormat = async (formatVersion: number): Promise<void> => {
@@ -109,11 +115,11 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
       await writeIdentity(fileSystem, path, raised);
       identity = raised;
     };
-    const startOver = async (next: string): Promise<void> => {
-      await emptyFolder(options, path, { ...identity, brokers: [], incarnation: next });
+    const reinitialize = async (next: string): Promise<void> => {
+      await wipeDirectory(options, path, { ...identity, brokers: [], incarnation: next });
     };
     const release = (): Promise<void> => lock.release();
-    return { incarnation, bootstrapVoters, journalDirectory, raiseFormat, startOver, release };
+    return { incarnation, bootstrapVoters, journalDirectory, raiseFormat, reinitialize, release };
   } catch (error) {
     await lock.release();
     throw error;
@@ -124,7 +130,7 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
  * Initializes a new data directory. The journal is created before broker.json, so a directory with broker.json
  * always has a journal. A crash between the two steps leaves an empty journal, which is safe to overwrite.
  */
-async function begin(
+async function initialize(
   options: DataDirectoryOptions,
   path: string,
   journalDirectory: string,
@@ -134,9 +140,9 @@ async function begin(
     throw storageCorrupt(path, 0, 'the file is missing, but the data directory contains a journal');
   }
   await probeWritable(fileSystem, directory);
-  await usable(directory, () => fileSystem.makeDirectory(journalDirectory));
+  await accessDirectory(directory, () => fileSystem.makeDirectory(journalDirectory));
   const incarnation = options.newUuid();
-  await beginJournal(fileSystem, journalDirectory, incarnation);
+  await createJournal(fileSystem, journalDirectory, incarnation);
   const identity = {
     formatVersion: FEATURE_LEVEL_FIRST,
     brokerId,
@@ -144,11 +150,11 @@ async function begin(
     brokers: bootstrapVoters,
     incarnation,
   };
-  await usable(directory, () => writeIdentity(fileSystem, path, identity));
+  await accessDirectory(directory, () => writeIdentity(fileSystem, path, identity));
   return identity;
 }
 
-async function beginJournal(fileSystem: FileSystem, directory: string, incarnation: string): Promise<void> {
+async function createJournal(fileSystem: FileSystem, directory: string, incarnation: string): Promise<void> {
   const header = { sequence: 1, firstBatch: 1, previousEnd: 0, incarnation };
   const file = await createJournalFile(fileSystem, directory, header, FILE_HEADER_BYTES);
   await attempt('close', file.path, () => file.storage.close());
@@ -158,12 +164,12 @@ async function beginJournal(fileSystem: FileSystem, directory: string, incarnati
  * Deletes the journal and all segments, and creates an empty journal. If interrupted, it resumes at the next
  * startup.
  */
-async function emptyFolder(
+async function wipeDirectory(
   { fileSystem, directory }: DataDirectoryOptions,
   path: string,
   identity: Identity,
 ): Promise<void> {
-  await usable(directory, () => writeIdentity(fileSystem, path, { ...identity, emptying: true }));
+  await accessDirectory(directory, () => writeIdentity(fileSystem, path, { ...identity, emptying: true }));
   const [journal, segments] = [`${directory}/journal`, `${directory}/segments`];
   await removeFiles(fileSystem, journal);
   for (const group of await listNames(fileSystem, segments)) {
@@ -171,8 +177,8 @@ async function emptyFolder(
     await attempt('rmdir', segments, () => fileSystem.removeDirectory(`${segments}/${group}`));
   }
   // Creating the journal file fsyncs the journal directory, which also makes the deletions in it durable.
-  await beginJournal(fileSystem, journal, identity.incarnation);
-  await usable(directory, () => writeIdentity(fileSystem, path, identity));
+  await createJournal(fileSystem, journal, identity.incarnation);
+  await accessDirectory(directory, () => writeIdentity(fileSystem, path, identity));
 }
 
 async function removeFiles(fileSystem: FileSystem, directory: string): Promise<void> {
@@ -211,12 +217,12 @@ async function resume(
   }
   if (found.emptying === true) {
     const { emptying: _, ...identity } = found;
-    await emptyFolder(options, `${directory}/broker.json`, identity);
+    await wipeDirectory(options, `${directory}/broker.json`, identity);
     return identity;
   }
   const isJournalGone = (await listJournalFiles(fileSystem, journalDirectory)).length === 0;
   if (isJournalGone && options.mayLackJournal !== true) {
-    throw endMissing(journalDirectory, 0, 'all journal files are missing');
+    throw journalTailMissing(journalDirectory, 0, 'all journal files are missing');
   }
   return found;
 }
@@ -236,7 +242,7 @@ function parseIdentity(path: string, bytes: Uint8Array, featureLevel = FEATURE_L
   if (typeof formatVersion !== 'number')
     throw storageCorrupt(path, 0, 'the formatVersion field is missing or invalid');
   if (formatVersion > featureLevel) {
-    throw ofAnotherRelease(path, {
+    throw unsupportedFormatError(path, {
       what: 'a data directory',
       found: `version ${String(formatVersion)}`,
       known: `version ${String(featureLevel)}`,

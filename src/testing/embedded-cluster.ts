@@ -9,7 +9,11 @@ import { join } from 'node:path';
 import type { LeaderBalanceConfig } from '../server/broker-config.js';
 import { DEFAULT_CLUSTER_NAME } from '../base/config.js';
 import type { BellwetherError } from '../errors/bellwether-error.js';
-import { brokerFolder, localCertificates, type UserFiles } from '../security/certificate-folder.js';
+import {
+  brokerCertificateDirectory,
+  localCertificates,
+  type UserFiles,
+} from '../security/certificate-directory.js';
 import { bindBroker, type BoundBroker, type LogLevel, type RunningBroker } from '../server/start-broker.js';
 
 /**
@@ -26,7 +30,11 @@ interface Addresses {
   readonly httpListen?: string | undefined;
 }
 
-const FREE: Addresses = { listen: '127.0.0.1:0', peerListen: '127.0.0.1:0', kafkaListen: '127.0.0.1:0' };
+const EPHEMERAL_ADDRESSES: Addresses = {
+  listen: '127.0.0.1:0',
+  peerListen: '127.0.0.1:0',
+  kafkaListen: '127.0.0.1:0',
+};
 
 export interface EmbeddedClusterOptions {
   /** Broker IDs. The first broker leads the first partition of the first topic. */
@@ -106,11 +114,11 @@ export async function startEmbeddedCluster(options: EmbeddedClusterOptions): Pro
       options.tls === true ? await localCertificates(certificatesIn(data), options.brokers) : undefined;
     for (const id of options.brokers) bound.set(id, await bindOne(id, data, options, fail));
     const peers = new Map([...bound.values()].map(({ id, peerAddress }) => [id, peerAddress]));
-    const startAgain = async ({
+    const restartBroker = async ({
       id,
       address,
       peerAddress,
-      kafkaAddress = FREE.kafkaListen,
+      kafkaAddress = EPHEMERAL_ADDRESSES.kafkaListen,
       httpAddress,
     }: BoundBroker): Promise<RunningBroker> => {
       const again = failure();
@@ -127,7 +135,7 @@ export async function startEmbeddedCluster(options: EmbeddedClusterOptions): Pro
     };
     const brokers = [...bound.values()].map((broker) =>
       embeddedBroker(broker.start(peers), broker, () => {
-        const restart = startAgain(broker);
+        const restart = restartBroker(broker);
         restarts.add(restart);
         return restart.finally(() => restarts.delete(restart));
       }),
@@ -153,7 +161,7 @@ export async function startEmbeddedBroker(
   peers: ReadonlyMap<string, string>,
 ): Promise<RunningBroker> {
   const { failed, fail } = failure();
-  const at = { ...FREE, listen: address, peerListen: peerAddress };
+  const at = { ...EPHEMERAL_ADDRESSES, listen: address, peerListen: peerAddress };
   const bound = await bindOne(id, options.data, options, fail, at);
   const running = bound.start(peers);
   try {
@@ -187,7 +195,7 @@ function embeddedBroker(
     kafkaAddress = '',
     consoleUrl = '',
   }: Pick<BoundBroker, 'peerAddress' | 'kafkaAddress' | 'consoleUrl'>,
-  startAgain: () => Promise<RunningBroker>,
+  restartBroker: () => Promise<RunningBroker>,
 ): EmbeddedBroker & Pick<RunningBroker, 'ready'> {
   let broker = first;
   return {
@@ -206,7 +214,7 @@ function embeddedBroker(
     },
     kill: () => broker.close(),
     async restart() {
-      broker = await startAgain();
+      broker = await restartBroker();
     },
   };
 }
@@ -216,19 +224,22 @@ function bindOne(
   data: string,
   options: EmbeddedClusterOptions,
   fail: (error: BellwetherError) => void,
-  at: Addresses = FREE,
+  at: Addresses = EPHEMERAL_ADDRESSES,
 ): Promise<BoundBroker> {
   const log = options.log ?? ((): void => undefined);
   return bindBroker({
     config: {
       id,
       cluster: DEFAULT_CLUSTER_NAME,
-      ...(options.console !== undefined && { httpListen: FREE.listen, console: options.console }),
+      ...(options.console !== undefined && {
+        httpListen: EPHEMERAL_ADDRESSES.listen,
+        console: options.console,
+      }),
       ...at,
       advertise: undefined,
       data: join(data, id),
       ...(options.tls === true && {
-        tlsDir: brokerFolder(certificatesIn(data), id),
+        tlsDir: brokerCertificateDirectory(certificatesIn(data), id),
         allowPlaintext: options.allowPlaintext,
       }),
       rack: '',

@@ -108,11 +108,11 @@ function testCluster(cluster: EmbeddedCluster): TestCluster {
     await brokerOf(cluster, broker).kill();
   };
   const restart: TestCluster['restart'] = async (broker) => {
-    if (stopping !== undefined) throw refused('the cluster has been stopped');
+    if (stopping !== undefined) throw invalidBroker('the cluster has been stopped');
     const known = cluster.brokers.find(({ id }) => id === broker);
-    if (known === undefined) throw refused(`broker ${broker} does not exist`);
-    if (running.includes(broker)) throw refused(`broker ${broker} is already running`);
-    if (links.isCut(broker)) throw refused(`a link of broker ${broker} is cut: call heal() first`);
+    if (known === undefined) throw invalidBroker(`broker ${broker} does not exist`);
+    if (running.includes(broker)) throw invalidBroker(`broker ${broker} is already running`);
+    if (links.isCut(broker)) throw invalidBroker(`a link of broker ${broker} is cut: call heal() first`);
     await known.restart();
     const ids = cluster.brokers.map(({ id }) => id);
     running.splice(0, running.length, ...ids.filter((id) => id === broker || running.includes(id)));
@@ -133,13 +133,13 @@ function testCluster(cluster: EmbeddedCluster): TestCluster {
     kill,
     restart,
     async killLeader(topic, partition) {
-      const asking = await connect({ ...security, brokers: bootstrap });
+      const lookupClient = await connect({ ...security, brokers: bootstrap });
       try {
-        const { leader } = await asking.partitionLeader({ topic, partition });
+        const { leader } = await lookupClient.partitionLeader({ topic, partition });
         await kill(leader);
         return leader;
       } finally {
-        await asking.close();
+        await lookupClient.close();
       }
     },
     isolate(broker) {
@@ -180,8 +180,8 @@ class Links {
 
   heal(): void {
     for (const [one, other] of this.#cuts.splice(0)) {
-      brokerOf(this.#cluster, one).links.mend(other);
-      brokerOf(this.#cluster, other).links.mend(one);
+      brokerOf(this.#cluster, one).links.restore(other);
+      brokerOf(this.#cluster, other).links.restore(one);
     }
   }
 }
@@ -195,9 +195,9 @@ function brokerOf(cluster: EmbeddedCluster, name: string): EmbeddedBroker {
 function indexOf(running: readonly string[], broker: string): number {
   const index = running.indexOf(broker);
   if (index >= 0) return index;
-  throw refused(`broker ${broker} is not running; running brokers: ${running.join(', ')}`);
+  throw invalidBroker(`broker ${broker} is not running; running brokers: ${running.join(', ')}`);
 }
 
-function refused(message: string): BellwetherError {
+function invalidBroker(message: string): BellwetherError {
   return new BellwetherError('INVALID_REQUEST', message, { metadata: { field: 'broker' } });
 }

@@ -11,23 +11,23 @@ export const FAULTS = ['kill', 'pause', 'cut'] as const;
 export type Fault = (typeof FAULTS)[number];
 
 /** A cluster that supports fault injection. */
-export interface Breakable {
+export interface FaultTarget {
   readonly brokers: readonly string[];
-  begin(fault: Fault, broker: string): Promise<void>;
-  end(fault: Fault, broker: string): Promise<void>;
+  inject(fault: Fault, broker: string): Promise<void>;
+  heal(fault: Fault, broker: string): Promise<void>;
   /** Waits until all brokers can reach each other. Resolves with false if `withinMs` elapses first. */
-  whole(withinMs: number): Promise<boolean>;
+  waitForRecovery(withinMs: number): Promise<boolean>;
 }
 
 /** Range of a fault's random duration, as a fraction of the interval between faults. */
-const PART_MIN = 0.1;
-const PART_MAX = 0.7;
+const DURATION_FRACTION_MIN = 0.1;
+const DURATION_FRACTION_MAX = 0.7;
 
 /** Maximum time to wait for the cluster to recover. After this time, the next fault is injected anyway. */
-const WHOLE_MAX_MS = 10_000;
+const RECOVERY_TIMEOUT_MS = 10_000;
 
 export interface InjectionOptions {
-  readonly cluster: Breakable;
+  readonly cluster: FaultTarget;
   readonly faults: readonly Fault[];
   /** Interval between the starts of consecutive faults. A slow recovery delays the next fault. */
   readonly everyMs: number;
@@ -47,20 +47,22 @@ export async function injectFaults({
   onFault,
   signal,
 }: InjectionOptions): Promise<void> {
-  const rest = (ms: number): Promise<void> =>
+  const sleep = (ms: number): Promise<void> =>
     pause(Math.max(0, ms), undefined, { signal }).catch(() => undefined);
-  await rest(everyMs);
+  await sleep(everyMs);
   for (let step = 0; !signal.aborted; step++) {
     const fault = faults[step % faults.length];
     const broker = cluster.brokers[Math.floor(Math.random() * cluster.brokers.length)];
     if (fault === undefined || broker === undefined) return;
-    const begunMs = performance.now();
-    await cluster.begin(fault, broker);
+    const startedMs = performance.now();
+    await cluster.inject(fault, broker);
     onFault({ fault, broker });
-    await rest(everyMs * (PART_MIN + Math.random() * (PART_MAX - PART_MIN)));
-    await cluster.end(fault, broker);
+    await sleep(
+      everyMs * (DURATION_FRACTION_MIN + Math.random() * (DURATION_FRACTION_MAX - DURATION_FRACTION_MIN)),
+    );
+    await cluster.heal(fault, broker);
     onFault(undefined);
-    if (!signal.aborted) await cluster.whole(WHOLE_MAX_MS);
-    await rest(begunMs + everyMs - performance.now());
+    if (!signal.aborted) await cluster.waitForRecovery(RECOVERY_TIMEOUT_MS);
+    await sleep(startedMs + everyMs - performance.now());
   }
 }

@@ -4,7 +4,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { PartitionRef } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
-import type { Reader } from './drive.js';
+import type { Reader } from './clients.js';
 import type { Recorder } from './recorder.js';
 
 /** First process ID of the final readers. Each combination of partition and broker has its own process ID. */
@@ -12,7 +12,7 @@ const FINAL_READER_BASE = 30_000;
 const PROCESSES_PER_BROKER = 10_000;
 
 const CALL_TIMEOUT_MS = 3_000;
-const PAUSE_MS = 100;
+const RETRY_BACKOFF_MS = 100;
 const RECORDS_PER_READ = 2_000;
 
 /** Maximum time to keep reading a partition without making progress. */
@@ -29,7 +29,7 @@ export async function readToEnd(
   reader: Reader,
   ref: PartitionRef,
 ): Promise<number | undefined> {
-  const end = await patiently(() => reader.end(ref, CALL_TIMEOUT_MS));
+  const end = await withRetries(() => reader.end(ref, CALL_TIMEOUT_MS));
   if (end === undefined) return undefined;
   const isRead = await readUpTo(recorder, reader, ref, end, FINAL_READER_BASE + ref.partition, false);
   return isRead ? end : undefined;
@@ -66,22 +66,22 @@ async function readUpTo(
     const { next } = await recorder.poll(process, reader, ref, position, options);
     if (next > position) lastMs = performance.now();
     else if (performance.now() - lastMs > STALL_MAX_MS) return false;
-    else await pause(PAUSE_MS);
+    else await pause(RETRY_BACKOFF_MS);
     position = Math.max(position, next);
   }
   return true;
 }
 
 /** Retries a call until it succeeds. Returns undefined after `STALL_MAX_MS`. */
-async function patiently<T>(ask: () => Promise<T>): Promise<T | undefined> {
+async function withRetries<T>(call: () => Promise<T>): Promise<T | undefined> {
   const deadlineMs = performance.now() + STALL_MAX_MS;
   for (;;) {
     try {
-      return await ask();
+      return await call();
     } catch (error) {
       if (!(error instanceof BellwetherError)) throw error;
       if (performance.now() > deadlineMs) return undefined;
-      await pause(PAUSE_MS);
+      await pause(RETRY_BACKOFF_MS);
     }
   }
 }

@@ -3,25 +3,25 @@ import type { PartitionRef } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import type { ReadRecord, SendOutcome } from '../history/types.js';
 import { invariant } from '../base/invariant.js';
-import type { ReadOptions, Reader, Writer } from './drive.js';
-import { Outages } from './outages.js';
+import type { ReadOptions, Reader, Writer } from './clients.js';
+import { OutageTracker } from './outage-tracker.js';
 import { PartitionHistory } from './partition-history.js';
 
 /** The recorded history and outages of one partition. */
-export interface Recorded {
+export interface RecordedPartition {
   readonly ref: PartitionRef;
   readonly history: PartitionHistory;
-  readonly outages: Outages;
+  readonly outages: OutageTracker;
 }
 
 /** Result of one poll. */
-export interface Polled {
+export interface PollResult {
   /** Offset to read next. Unchanged if the poll failed. */
   readonly next: number;
   readonly ok: boolean;
 }
 
-interface Partition extends Recorded {
+interface Partition extends RecordedPartition {
   nextValue: number;
 }
 
@@ -37,12 +37,12 @@ export class Recorder {
     this.#partitions = Array.from({ length: partitionCount }, (_, partition) => ({
       ref: { topic, partition },
       history: new PartitionHistory(`${topic}/${partition}`),
-      outages: new Outages(),
+      outages: new OutageTracker(),
       nextValue: 1,
     }));
   }
 
-  get partitions(): readonly Recorded[] {
+  get partitions(): readonly RecordedPartition[] {
     return this.#partitions;
   }
 
@@ -55,7 +55,7 @@ export class Recorder {
    * Appends `count` new values through `writer` and records the outcome. A value is never reused, even if the write
    * fails.
    *
-   * @param before - The previous send of the same process. It is recorded first, so that the history preserves the
+   * @param previousSend - The previous send of the same process. It is recorded first, so that the history preserves the
    * order of each process's calls.
    */
   async send(
@@ -63,26 +63,26 @@ export class Recorder {
     writer: Writer,
     ref: PartitionRef,
     count: number,
-    before: Promise<void> = Promise.resolve(),
+    previousSend: Promise<void> = Promise.resolve(),
   ): Promise<void> {
     const partition = this.#at(ref);
     const { history, outages, nextValue } = partition;
     partition.nextValue += count;
     const values = Array.from({ length: count }, (_, i) => encodeValue(nextValue + i, this.#recordBytes));
     const invokedAtMs = performance.now();
-    outages.asked(invokedAtMs);
+    outages.writeStarted(invokedAtMs);
     const parts = await writer.append(ref, values);
     const completedAtMs = performance.now();
-    outages.ended(
+    outages.writeEnded(
       completedAtMs,
       parts.some(({ error }) => error === undefined),
     );
-    await before;
+    await previousSend;
     let firstValue = nextValue;
     for (const { count: partCount, baseOffset, error } of parts) {
       const outcome = error === undefined ? 'ok' : outcomeOf(error);
-      const told = { process, outcome, baseOffset, invokedAtMs, completedAtMs };
-      history.addSend({ ...told, firstValue, count: partCount });
+      const result = { process, outcome, baseOffset, invokedAtMs, completedAtMs };
+      history.addSend({ ...result, firstValue, count: partCount });
       this.counts[outcome] += partCount;
       firstValue += partCount;
     }
@@ -98,7 +98,7 @@ export class Recorder {
     ref: PartitionRef,
     from: number,
     options: ReadOptions,
-  ): Promise<Polled> {
+  ): Promise<PollResult> {
     const { history } = this.#at(ref);
     const invokedAtMs = performance.now();
     try {

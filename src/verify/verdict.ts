@@ -12,7 +12,7 @@ import type { Recorder } from './recorder.js';
 import type { Fault } from './fault-injection.js';
 
 /** Information about a run that is not part of the operation history. */
-export interface Circumstances {
+export interface RunInfo {
   readonly topic: string;
   /** Duration of the write phase, in seconds. */
   readonly drivenS: number;
@@ -37,7 +37,7 @@ export interface PartitionVerdict {
   readonly longestUnavailableMs: number;
 }
 
-export interface Verdict extends Circumstances {
+export interface Verdict extends RunInfo {
   /** Whether the run passed: no anomalies were found and `unreadable` is empty. */
   readonly ok: boolean;
   /** Number of records whose write was acknowledged. `unknown` and `refused` count the other two outcomes. */
@@ -60,7 +60,7 @@ export interface Verdict extends Circumstances {
  * Checks the history of each partition and combines the results. Partitions are checked one at a time, because an
  * expanded history needs about 1.2 KiB per record.
  */
-export function judge(recorder: Recorder, circumstances: Circumstances): Verdict {
+export function buildVerdict(recorder: Recorder, runInfo: RunInfo): Verdict {
   const nowMs = performance.now();
   const counts = Object.fromEntries(ANOMALY_KINDS.map((kind) => [kind, 0])) as Record<
     keyof AnomalyCounts,
@@ -77,8 +77,8 @@ export function judge(recorder: Recorder, circumstances: Circumstances): Verdict
     historyBytes += history.sizeBytes;
   }
   return {
-    ...circumstances,
-    ok: anomalies.length === 0 && circumstances.unreadable.length === 0,
+    ...runInfo,
+    ok: anomalies.length === 0 && runInfo.unreadable.length === 0,
     acknowledged: recorder.counts.ok,
     unknown: recorder.counts.unknown,
     refused: recorder.counts.failed,

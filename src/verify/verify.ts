@@ -5,13 +5,13 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { connect } from '../client/connect.js';
 import type { BellwetherClient, PartitionRef, TlsOptions } from '../client/types/types.js';
-import { callWriter, producerWriter, reader } from './drive.js';
+import { unaryWriter, producerWriter, reader } from './clients.js';
 import { countFailovers } from './failover-count.js';
 import { readReplica, readToEnd } from './read-back.js';
 import { Recorder } from './recorder.js';
-import { type Breakable, type Fault, injectFaults } from './fault-injection.js';
+import { type FaultTarget, type Fault, injectFaults } from './fault-injection.js';
 import { RECORDS_MAX, RECORDS_PER_PARTITION_MAX } from './limits.js';
-import { judge, type Verdict } from './verdict.js';
+import { buildVerdict, type Verdict } from './verdict.js';
 import { CALL_TIMEOUT_MS as WORK_TIMEOUT_MS, Workload } from './workload.js';
 
 /** Timeout of the calls that set up and clean up a run. */
@@ -32,7 +32,7 @@ export interface VerifyOptions {
   readonly rate: number;
   readonly recordBytes: number;
   readonly injection?: {
-    readonly cluster: Breakable;
+    readonly cluster: FaultTarget;
     readonly faults: readonly Fault[];
     readonly everyMs: number;
   };
@@ -50,7 +50,7 @@ export interface Progress {
   readonly failovers: number;
   readonly faults: number;
   /** The active fault, such as "kill n2". Undefined if there is none. */
-  readonly broken: string | undefined;
+  readonly activeFault: string | undefined;
 }
 
 /**
@@ -87,7 +87,7 @@ async function run(options: VerifyOptions, open: Open): Promise<Verdict> {
   const { brokers, partitions, rate, recordBytes } = options;
   const observer = await open(brokers);
   const topic = `verify-${Date.now().toString(36)}-${Math.floor(Math.random() * 36 ** 4).toString(36)}`;
-  const { partitions: made } = await observer.admin.createTopic(topic, { partitions });
+  const { partitions: assignments } = await observer.admin.createTopic(topic, { partitions });
   const recorder = new Recorder(topic, partitions, recordBytes);
   for (const { ref } of recorder.partitions) await observer.partitionLeader(ref);
   const followerReaders = await Promise.all(
@@ -98,7 +98,7 @@ async function run(options: VerifyOptions, open: Open): Promise<Verdict> {
   const workload = new Workload({
     recorder,
     writers: [
-      callWriter(await open(brokers), WORK_TIMEOUT_MS),
+      unaryWriter(await open(brokers), WORK_TIMEOUT_MS),
       producerWriter(await open(brokers), WORK_TIMEOUT_MS),
     ],
     readers: reader(await open(brokers)),
@@ -110,11 +110,11 @@ async function run(options: VerifyOptions, open: Open): Promise<Verdict> {
   const faults: Partial<Record<Fault, number>> = Object.fromEntries(
     (options.injection?.faults ?? []).map((fault) => [fault, 0]),
   );
-  const state: { phase: Progress['phase']; broken: string | undefined } = {
+  const state: { phase: Progress['phase']; activeFault: string | undefined } = {
     phase: 'writing',
-    broken: undefined,
+    activeFault: undefined,
   };
-  const tell = (): void =>
+  const reportProgress = (): void =>
     options.onProgress?.({
       ...state,
       elapsedS: (performance.now() - startedMs) / 1000,
@@ -123,21 +123,21 @@ async function run(options: VerifyOptions, open: Open): Promise<Verdict> {
       failovers: failovers.count,
       faults: Object.values(faults).reduce((sum, count) => sum + count, 0),
     });
-  const telling = setInterval(tell, PROGRESS_MS);
+  const progressTimer = setInterval(reportProgress, PROGRESS_MS);
   try {
-    const endedEarly = await drive(options, workload, (now) => {
+    const endedEarly = await runWorkload(options, workload, (now) => {
       if (now !== undefined) faults[now.fault] = (faults[now.fault] ?? 0) + 1;
-      state.broken = now === undefined ? undefined : `${now.fault} ${now.broker}`;
-      tell();
+      state.activeFault = now === undefined ? undefined : `${now.fault} ${now.broker}`;
+      reportProgress();
     });
     const drivenS = (performance.now() - startedMs) / 1000;
     state.phase = 'reading back';
-    tell();
-    const reading = await readBack(options, open, recorder, made);
+    reportProgress();
+    const reading = await readBack(options, open, recorder, assignments);
     await failovers.stop();
     state.phase = 'checking';
-    tell();
-    const verdict = judge(recorder, {
+    reportProgress();
+    const verdict = buildVerdict(recorder, {
       topic,
       drivenS,
       endedEarly,
@@ -148,7 +148,7 @@ async function run(options: VerifyOptions, open: Open): Promise<Verdict> {
     if (verdict.ok) await observer.admin.deleteTopic(topic);
     return verdict;
   } finally {
-    clearInterval(telling);
+    clearInterval(progressTimer);
     await failovers.stop();
   }
 }
@@ -156,14 +156,14 @@ async function run(options: VerifyOptions, open: Open): Promise<Verdict> {
 /**
  * Runs the workload and the fault injector for the configured duration. Returns whether the run was stopped early.
  */
-async function drive(
+async function runWorkload(
   { seconds, stop, injection }: VerifyOptions,
   workload: Workload,
   onFault: Parameters<typeof injectFaults>[0]['onFault'],
 ): Promise<boolean> {
-  const over = new AbortController();
-  const either = AbortSignal.any([over.signal, stop]);
-  const isTold = (): boolean => stop.aborted;
+  const finished = new AbortController();
+  const either = AbortSignal.any([finished.signal, stop]);
+  const isStopRequested = (): boolean => stop.aborted;
   const injecting =
     injection === undefined ? Promise.resolve() : injectFaults({ ...injection, onFault, signal: either });
   const injectionFailed = injecting.then(() => new Promise<never>(() => undefined));
@@ -171,26 +171,26 @@ async function drive(
   try {
     const time = pause(seconds * 1000, undefined, { signal: either }).catch(() => undefined);
     await Promise.race([time, workload.failed, injectionFailed]);
-    const endedEarly = isTold();
-    over.abort();
+    const endedEarly = isStopRequested();
+    finished.abort();
     await injecting;
-    await injection?.cluster.whole(MEND_MAX_MS);
+    await injection?.cluster.waitForRecovery(RECOVERY_TIMEOUT_MS);
     return endedEarly;
   } finally {
-    over.abort();
+    finished.abort();
     await injecting.catch(() => undefined);
     await workload.stop();
   }
 }
 
 /** Maximum time to wait for the cluster to recover before the final read starts. */
-const MEND_MAX_MS = 15_000;
+const RECOVERY_TIMEOUT_MS = 15_000;
 
 async function readBack(
   { brokers }: VerifyOptions,
   open: Open,
   recorder: Recorder,
-  made: readonly { readonly partition: number; readonly replicas: readonly string[] }[],
+  assignments: readonly { readonly partition: number; readonly replicas: readonly string[] }[],
 ): Promise<Pick<Verdict, 'replicasRead' | 'unreadable' | 'brokersDown'>> {
   const client = await open(brokers);
   const known = (await client.metadata()).brokers;
@@ -207,7 +207,7 @@ async function readBack(
     // Use a client that knows only this broker and never looks up the leader, so that all reads go to this replica.
     const replica = reader(await open([address]));
     for (const [ref, end] of ends) {
-      if (made[ref.partition]?.replicas.includes(id) !== true) continue;
+      if (assignments[ref.partition]?.replicas.includes(id) !== true) continue;
       if (await readReplica(recorder, replica, ref, end, number)) replicasRead += 1;
       else unreadable.push(`${ref.topic}/${ref.partition} at ${id}`);
     }

@@ -2,8 +2,8 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { PartitionRef } from '../client/types/types.js';
-import type { Reader, ReadOptions, Writer } from './drive.js';
-import { Pace } from './pace.js';
+import type { Reader, ReadOptions, Writer } from './clients.js';
+import { RateLimiter } from './rate-limiter.js';
 import type { Recorder } from './recorder.js';
 
 /** First process IDs of the leader readers and the follower readers. Writer process IDs start at 0. */
@@ -73,16 +73,19 @@ export class Workload {
     const ownRate = rate / (recorder.partitions.length * writers.length);
     /** In-flight sends, oldest first. They complete in this order. */
     const sends: Promise<void>[] = [];
-    const pace = new Pace(ownRate, performance.now() + (Math.random() * 1000) / BATCHES_PER_SECOND);
+    const rateLimiter = new RateLimiter(
+      ownRate,
+      performance.now() + (Math.random() * 1000) / BATCHES_PER_SECOND,
+    );
     const sizeMax = Math.max(1, Math.ceil((2 * ownRate) / BATCHES_PER_SECOND) - 1);
     while (!this.#stop.signal.aborted && recorder.sent < recordsMax) {
       const count = 1 + Math.floor(Math.random() * sizeMax);
-      await this.#rest(pace.waitMs(performance.now(), count));
+      await this.#sleep(rateLimiter.waitMs(performance.now(), count));
       if (this.#stop.signal.aborted) break;
       const send = recorder.send(process, writer, ref, count, sends.at(-1));
       send.catch(() => undefined); // Avoid an unhandled rejection. The promise is awaited below.
       sends.push(send);
-      if (sends.length >= writer.callsAtOnce) await sends.shift();
+      if (sends.length >= writer.inFlightMax) await sends.shift();
     }
     await Promise.all(sends);
   }
@@ -100,7 +103,7 @@ export class Workload {
         allowFollower,
       };
       const { next } = await recorder.poll(process, reader, ref, position, options);
-      if (next === position) await this.#rest(IDLE_MS);
+      if (next === position) await this.#sleep(IDLE_MS);
       position = next;
       if (Math.random() * READS_BEFORE_ASSIGN > 1) continue;
       position = Math.max(0, position - Math.floor(Math.random() * RECORDS_BACK_MAX));
@@ -109,7 +112,7 @@ export class Workload {
   }
 
   /** Sleeps for `ms` milliseconds or until the workload stops. */
-  async #rest(ms: number): Promise<void> {
+  async #sleep(ms: number): Promise<void> {
     if (ms > 0) await pause(ms, undefined, { signal: this.#stop.signal }).catch(() => undefined);
   }
 

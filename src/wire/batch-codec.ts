@@ -18,7 +18,7 @@ import {
 } from './protobuf.js';
 
 /** A Consume or Fetch response. Both use the same field numbers (log_service.proto). */
-type Answer = ConsumeResponse | FetchResponse;
+type BatchResponse = ConsumeResponse | FetchResponse;
 
 /** Protobuf field tags, computed as `field number << 3 | wire type`. */
 const TAG = {
@@ -29,18 +29,20 @@ const TAG = {
   TOPIC_ID: 0x32,
 } as const;
 
-export function encodeConsumeResponse(answer: ConsumeResponse): Buffer {
-  return answer.records.length > 0
-    ? asBuffer(ConsumeResponse.encode(answer).finish())
-    : encodeBatches(answer);
+export function encodeConsumeResponse(response: ConsumeResponse): Buffer {
+  return response.records.length > 0
+    ? asBuffer(ConsumeResponse.encode(response).finish())
+    : encodeBatches(response);
 }
 
-export function encodeFetchResponse(answer: FetchResponse): Buffer {
-  return answer.records.length > 0 ? asBuffer(FetchResponse.encode(answer).finish()) : encodeBatches(answer);
+export function encodeFetchResponse(response: FetchResponse): Buffer {
+  return response.records.length > 0
+    ? asBuffer(FetchResponse.encode(response).finish())
+    : encodeBatches(response);
 }
 
-function encodeBatches(answer: Answer): Buffer {
-  const { recordBatches, highWatermark, logStartOffset, nextOffset, topicId } = answer;
+function encodeBatches(response: BatchResponse): Buffer {
+  const { recordBatches, highWatermark, logStartOffset, nextOffset, topicId } = response;
   let size = numberFieldSize(highWatermark) + numberFieldSize(logStartOffset) + numberFieldSize(nextOffset);
   size += textFieldSize(topicId);
   for (const batch of recordBatches) size += 1 + varintSize(batch.length) + batch.length;

@@ -14,7 +14,7 @@ export const CODEC = { gzip: 1, snappy: 2, lz4: 3, zstd: 4 } as const;
 export const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Limits for one decompression. */
-export interface Bounds {
+export interface DecompressionLimits {
   /** Maximum output size in bytes. Exceeding it causes an error that `isTooLarge` recognizes. */
   readonly maxOutputLength: number;
   /** Number of output bytes produced per step, either on the thread pool or on the event loop. */
@@ -27,8 +27,8 @@ export interface Codec {
    * does not block the event loop: asynchronous methods run on the thread pool or in short steps.
    */
   readonly compress?: (bytes: Uint8Array) => Promise<Buffer>;
-  decompress(bytes: Uint8Array, bounds: Bounds): Promise<Buffer>;
-  decompressSync(bytes: Uint8Array, bounds: Bounds): Buffer;
+  decompress(bytes: Uint8Array, bounds: DecompressionLimits): Promise<Buffer>;
+  decompressSync(bytes: Uint8Array, bounds: DecompressionLimits): Buffer;
 }
 
 type Callback = (error: Error | null, result: Buffer) => void;
@@ -36,13 +36,13 @@ type Callback = (error: Error | null, result: Buffer) => void;
 /** The zstd functions that node:zlib added in Node 22.15. The Node 20 type definitions do not include them. */
 interface Zstd {
   readonly zstdCompress?: (bytes: Uint8Array, callback: Callback) => void;
-  readonly zstdDecompress?: (bytes: Uint8Array, bounds: Bounds, callback: Callback) => void;
-  readonly zstdDecompressSync?: (bytes: Uint8Array, bounds: Bounds) => Buffer;
+  readonly zstdDecompress?: (bytes: Uint8Array, bounds: DecompressionLimits, callback: Callback) => void;
+  readonly zstdDecompressSync?: (bytes: Uint8Array, bounds: DecompressionLimits) => Buffer;
 }
 
 const GZIP: Codec = {
   compress: promisify<Uint8Array, Buffer>(zlib.gzip),
-  decompress: promisify<Uint8Array, Bounds, Buffer>(zlib.gunzip),
+  decompress: promisify<Uint8Array, DecompressionLimits, Buffer>(zlib.gunzip),
   decompressSync: zlib.gunzipSync,
 };
 
@@ -61,22 +61,22 @@ export function codecOf(compression: number): Codec | undefined {
 function stepped(steps: Steps): Codec {
   return {
     async decompress(bytes, { maxOutputLength }) {
-      const collected = new Pieces(maxOutputLength);
+      const collected = new OutputCollector(maxOutputLength);
       for (const piece of steps(bytes, maxOutputLength)) {
         collected.add(piece);
         await setImmediate();
       }
-      return collected.whole();
+      return collected.toBuffer();
     },
     decompressSync(bytes, { maxOutputLength }) {
-      const collected = new Pieces(maxOutputLength);
+      const collected = new OutputCollector(maxOutputLength);
       for (const piece of steps(bytes, maxOutputLength)) collected.add(piece);
-      return collected.whole();
+      return collected.toBuffer();
     },
   };
 }
 
-class Pieces {
+class OutputCollector {
   readonly #bytesMax: number;
   readonly #pieces: Uint8Array[] = [];
   #bytes = 0;
@@ -91,7 +91,7 @@ class Pieces {
     this.#pieces.push(piece);
   }
 
-  whole(): Buffer {
+  toBuffer(): Buffer {
     return Buffer.concat(this.#pieces, this.#bytes);
   }
 }

@@ -1,4 +1,4 @@
-import { computeCrc32cBy } from '../base/crc32c.js';
+import { setCrc32cImplementation } from '../base/crc32c.js';
 import { nativeCrc } from '../base/native-crc.js';
 
 /**
@@ -6,6 +6,6 @@ import { nativeCrc } from '../base/native-crc.js';
  */
 export function useNativeCrc32c(): boolean {
   const native = nativeCrc();
-  if (native !== undefined) computeCrc32cBy((bytes) => native.crc32c(bytes));
+  if (native !== undefined) setCrc32cImplementation((bytes) => native.crc32c(bytes));
   return native !== undefined;
 }

@@ -25,7 +25,7 @@ export const REQUEST_TAG = {
   TIMEOUT_MS: 0x30,
   TOPIC_ID: 0x3a,
 } as const;
-const ANSWER_TAG = {
+const RESPONSE_TAG = {
   REQUEST_ID: 0x08,
   BASE_OFFSET: 0x10,
   TERM: 0x18,
@@ -33,7 +33,7 @@ const ANSWER_TAG = {
   DUPLICATE: 0x30,
 } as const;
 
-const NOTHING = new Uint8Array(0);
+const NO_BYTES = new Uint8Array(0);
 
 /**
  * Decodes a ProduceStream request. The record batch is a view of `bytes`, not a copy.
@@ -48,7 +48,7 @@ export function decodeProduceStreamRequest(bytes: Uint8Array): ProduceStreamRequ
     topic: '',
     partition: 0,
     acks: 0,
-    recordBatch: NOTHING,
+    recordBatch: NO_BYTES,
     timeoutMs: 0,
     topicId: '',
   };
@@ -61,9 +61,9 @@ export function decodeProduceStreamRequest(bytes: Uint8Array): ProduceStreamRequ
     else if (tag === REQUEST_TAG.RECORD_BATCH) request.recordBatch = reader.bytes(end);
     else if (tag === REQUEST_TAG.TIMEOUT_MS) request.timeoutMs = reader.int32();
     else if (tag === REQUEST_TAG.TOPIC_ID) request.topicId = reader.text(end);
-    else reader.giveUp();
+    else reader.requestFallback();
   }
-  return reader.hasGivenUp ? ProduceStreamRequest.decode(bytes) : request;
+  return reader.needsFallback ? ProduceStreamRequest.decode(bytes) : request;
 }
 
 export function encodeProduceStreamResponse(response: ProduceStreamResponse): Buffer {
@@ -79,11 +79,11 @@ export function encodeProduceStreamResponse(response: ProduceStreamResponse): Bu
     numberFieldSize(recordCount) +
     numberFieldSize(duplicate);
   const bytes = Buffer.allocUnsafe(size);
-  let at = writeNumberField(bytes, 0, ANSWER_TAG.REQUEST_ID, requestId);
-  at = writeNumberField(bytes, at, ANSWER_TAG.BASE_OFFSET, baseOffset);
-  at = writeNumberField(bytes, at, ANSWER_TAG.TERM, term);
-  at = writeNumberField(bytes, at, ANSWER_TAG.RECORD_COUNT, recordCount);
-  at = writeNumberField(bytes, at, ANSWER_TAG.DUPLICATE, duplicate);
+  let at = writeNumberField(bytes, 0, RESPONSE_TAG.REQUEST_ID, requestId);
+  at = writeNumberField(bytes, at, RESPONSE_TAG.BASE_OFFSET, baseOffset);
+  at = writeNumberField(bytes, at, RESPONSE_TAG.TERM, term);
+  at = writeNumberField(bytes, at, RESPONSE_TAG.RECORD_COUNT, recordCount);
+  at = writeNumberField(bytes, at, RESPONSE_TAG.DUPLICATE, duplicate);
   invariant(at === size, 'the encoded response must have the computed size', { at, size });
   return bytes;
 }
@@ -106,12 +106,12 @@ export function decodeProduceStreamResponse(bytes: Uint8Array): ProduceStreamRes
   };
   while (reader.isBefore(end)) {
     const tag = reader.number();
-    if (tag === ANSWER_TAG.REQUEST_ID) response.requestId = reader.number();
-    else if (tag === ANSWER_TAG.BASE_OFFSET) response.baseOffset = reader.number();
-    else if (tag === ANSWER_TAG.TERM) response.term = reader.int32();
-    else if (tag === ANSWER_TAG.RECORD_COUNT) response.recordCount = reader.int32();
-    else if (tag === ANSWER_TAG.DUPLICATE) response.duplicate = reader.number() !== 0;
-    else reader.giveUp();
+    if (tag === RESPONSE_TAG.REQUEST_ID) response.requestId = reader.number();
+    else if (tag === RESPONSE_TAG.BASE_OFFSET) response.baseOffset = reader.number();
+    else if (tag === RESPONSE_TAG.TERM) response.term = reader.int32();
+    else if (tag === RESPONSE_TAG.RECORD_COUNT) response.recordCount = reader.int32();
+    else if (tag === RESPONSE_TAG.DUPLICATE) response.duplicate = reader.number() !== 0;
+    else reader.requestFallback();
   }
-  return reader.hasGivenUp ? ProduceStreamResponse.decode(bytes) : response;
+  return reader.needsFallback ? ProduceStreamResponse.decode(bytes) : response;
 }

@@ -15,7 +15,7 @@ const VARINT_BYTES_MAX = 7;
 export class ProtoReader {
   readonly #bytes: Uint8Array;
   #at = 0;
-  #hasGivenUp = false;
+  #needsFallback = false;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
@@ -25,17 +25,17 @@ export class ProtoReader {
    * Whether the reader has encountered unsupported input. If so, discard the values read and use the generated
    * decoder.
    */
-  get hasGivenUp(): boolean {
-    return this.#hasGivenUp;
+  get needsFallback(): boolean {
+    return this.#needsFallback;
   }
 
   /** Returns whether the position is before `end` and no fallback is needed. */
   isBefore(end: number): boolean {
-    return this.#at < end && !this.#hasGivenUp;
+    return this.#at < end && !this.#needsFallback;
   }
 
-  giveUp(): void {
-    this.#hasGivenUp = true;
+  requestFallback(): void {
+    this.#needsFallback = true;
   }
 
   /** Reads a varint from 0 to 2^49 - 1, such as a tag, a length or an int64. */
@@ -49,14 +49,14 @@ export class ProtoReader {
       if (byte < 0x80) return value;
       factor *= 0x80;
     }
-    this.giveUp();
+    this.requestFallback();
     return 0;
   }
 
   /** Reads a varint from 0 to 2^31 - 1. */
   int32(): number {
     const value = this.number();
-    if (value > INT32_MAX) this.giveUp();
+    if (value > INT32_MAX) this.requestFallback();
     return value;
   }
 
@@ -64,33 +64,33 @@ export class ProtoReader {
    * Reads the length prefix of a length-delimited field and returns the field's end position, which must not exceed
    * `end`.
    */
-  endOfPart(end: number): number {
+  readFieldEnd(end: number): number {
     const length = this.number();
-    if (this.#at + length > end) this.giveUp();
+    if (this.#at + length > end) this.requestFallback();
     return this.#at + length;
   }
 
   /** Checks that the last field of a message ended exactly at `end`, and requests a fallback otherwise. */
   close(end: number): void {
-    if (this.#at !== end) this.giveUp();
+    if (this.#at !== end) this.requestFallback();
   }
 
   /** Reads a bytes field as a view of the message, not a copy. */
   bytes(end: number): Uint8Array {
-    const partEnd = this.endOfPart(end);
+    const fieldEnd = this.readFieldEnd(end);
     const start = this.#at;
-    if (!this.#hasGivenUp) this.#at = partEnd;
-    return this.#bytes.subarray(start, partEnd);
+    if (!this.#needsFallback) this.#at = fieldEnd;
+    return this.#bytes.subarray(start, fieldEnd);
   }
 
   /** Reads an ASCII string of up to 249 bytes. */
   text(end: number): string {
-    const partEnd = this.endOfPart(end);
-    if (partEnd - this.#at > TOPIC_NAME_CHARACTERS_MAX) this.giveUp();
+    const fieldEnd = this.readFieldEnd(end);
+    if (fieldEnd - this.#at > TOPIC_NAME_CHARACTERS_MAX) this.requestFallback();
     const codes: number[] = [];
-    while (!this.#hasGivenUp && this.#at < partEnd) {
+    while (!this.#needsFallback && this.#at < fieldEnd) {
       const code = this.#bytes[this.#at++] ?? 0;
-      if (code >= 0x80) this.giveUp();
+      if (code >= 0x80) this.requestFallback();
       codes.push(code);
     }
     return String.fromCharCode(...codes);

@@ -29,7 +29,7 @@ const NEVER_SENT = [
  * on the connection because it is shutting down or has too many streams. HTTP/2 guarantees that the request was not
  * processed (RFC 9113, sections 6.8 and 8.7).
  */
-const REFUSED = 'Stream refused by server';
+const STREAM_REFUSED = 'Stream refused by server';
 
 /**
  * Status details that grpc-js reports if a request could not be serialized (client.ts). The request was never sent.
@@ -53,7 +53,7 @@ const MESSAGE_TOO_LARGE = 'Received message larger than max';
 export function classifyStatus(status: PlainStatus): BellwetherError {
   // Remove the empty resolver note that grpc-js appends to connection errors.
   const text = status.details.replace(/\. Resolution note: *$/, '');
-  const message = text === '' ? `gRPC status ${status.code}` : explained(status.code, text);
+  const message = text === '' ? `gRPC status ${status.code}` : withHint(status.code, text);
   return new BellwetherError(reasonOf(status), message, {
     metadata: { grpc_code: String(status.code) },
     cause: status,
@@ -64,7 +64,7 @@ export function classifyStatus(status: PlainStatus): BellwetherError {
  * Returns whether a call failed because its connection has run out of stream IDs. The call was not sent, and
  * further calls need a new connection.
  */
-export function isConnectionSpent({ reason, message }: BellwetherError): boolean {
+export function isConnectionExhausted({ reason, message }: BellwetherError): boolean {
   return reason === 'CONNECTION_FAILED' && message.includes(NO_STREAM_LEFT);
 }
 
@@ -76,7 +76,7 @@ const UNKNOWN_CA =
  * Adds a hint to the error message for two common mistakes: using the wrong CA, and connecting to a server that is
  * not a client listener.
  */
-function explained(code: number, text: string): string {
+function withHint(code: number, text: string): string {
   if (UNKNOWN_CA.test(text))
     return `${text} (the server certificate is signed by an untrusted CA: check that both sides use the same ca.crt)`;
   if (code !== GRPC_CODE.UNIMPLEMENTED) return text;
@@ -86,7 +86,7 @@ function explained(code: number, text: string): string {
 function reasonOf(status: PlainStatus): Reason {
   switch (status.code) {
     case GRPC_CODE.UNAVAILABLE:
-      return [...NEVER_SENT, REFUSED].some((text) => madeHere(status, text))
+      return [...NEVER_SENT, STREAM_REFUSED].some((text) => isLocalStatus(status, text))
         ? 'CONNECTION_FAILED'
         : 'CONNECTION_LOST';
     case GRPC_CODE.CANCELLED:
@@ -98,10 +98,10 @@ function reasonOf(status: PlainStatus): Reason {
     case GRPC_CODE.UNIMPLEMENTED:
       return 'INVALID_REQUEST';
     case GRPC_CODE.RESOURCE_EXHAUSTED:
-      return exhausted(status);
+      return classifyResourceExhausted(status);
     case GRPC_CODE.INTERNAL:
-      if (madeHere(status, NOT_SERIALIZED)) return 'INVALID_REQUEST';
-      if (madeHere(status, NO_STREAM_LEFT)) return 'CONNECTION_FAILED';
+      if (isLocalStatus(status, NOT_SERIALIZED)) return 'INVALID_REQUEST';
+      if (isLocalStatus(status, NO_STREAM_LEFT)) return 'CONNECTION_FAILED';
       return /RST_STREAM|Connection dropped/.test(status.details) ? 'CONNECTION_LOST' : 'INTERNAL';
     default:
       return 'INTERNAL';
@@ -113,15 +113,15 @@ function reasonOf(status: PlainStatus): Reason {
  * same text. If the broker reports it, the request was too large and was not processed. If the local client reports
  * it, the response was too large and the request was processed.
  */
-function exhausted(status: PlainStatus): Reason {
+function classifyResourceExhausted(status: PlainStatus): Reason {
   if (!status.details.startsWith(MESSAGE_TOO_LARGE)) return 'CONNECTION_LOST';
-  return madeHere(status, MESSAGE_TOO_LARGE) ? 'INTERNAL' : 'RECORD_BATCH_TOO_LARGE';
+  return isLocalStatus(status, MESSAGE_TOO_LARGE) ? 'INTERNAL' : 'RECORD_BATCH_TOO_LARGE';
 }
 
 /**
  * Returns whether the local grpc-js client generated a status with the given prefix. A status from the network has
  * at least a content-type header, whereas a local one has no headers.
  */
-function madeHere(status: PlainStatus, beginning: string): boolean {
-  return status.details.startsWith(beginning) && Object.keys(status.metadata.getMap()).length === 0;
+function isLocalStatus(status: PlainStatus, prefix: string): boolean {
+  return status.details.startsWith(prefix) && Object.keys(status.metadata.getMap()).length === 0;
 }

@@ -71,7 +71,7 @@ export function toStatus(error: BellwetherError): Status {
 /** Converts an embedded status created by `toStatus` back to a `BellwetherError`. Never throws. */
 export function fromStatus(status: Status): BellwetherError {
   const details = detailsOf(status);
-  if (details !== undefined) return asSent(details, status);
+  if (details !== undefined) return fromDetails(details, status);
   return new BellwetherError('INTERNAL', status.message, { metadata: { grpc_code: String(status.code) } });
 }
 
@@ -88,21 +88,24 @@ export function fromServiceError(error: unknown): BellwetherError {
       cause: error,
     });
   }
-  return explained(error) ?? classifyStatus(error);
+  return fromStatusTrailer(error) ?? classifyStatus(error);
 }
 
 /**
  * Returns the error that the broker encoded in the status, or undefined if the status has no Bellwether error
  * details.
  */
-function explained(error: ReceivedError): BellwetherError | undefined {
+function fromStatusTrailer(error: ReceivedError): BellwetherError | undefined {
   const [bytes] = error.metadata.get(DETAILS_KEY);
   const details = typeof bytes === 'object' ? decodeStatusDetails(bytes) : undefined;
-  return details && asSent(details, error);
+  return details && fromDetails(details, error);
 }
 
 /** Reconstructs a `BellwetherError` from decoded status details. */
-function asSent({ reason, message, metadata, leaderHint }: StatusDetails, cause: unknown): BellwetherError {
+function fromDetails(
+  { reason, message, metadata, leaderHint }: StatusDetails,
+  cause: unknown,
+): BellwetherError {
   if (isReason(reason)) {
     const plain = new BellwetherError(reason, message, { metadata, leaderHint, cause });
     // The recommended action is not matched, because its wording differs between releases.
@@ -120,19 +123,19 @@ function asSent({ reason, message, metadata, leaderHint }: StatusDetails, cause:
 
 /** Returns the human-readable status message: the error message, the outcome and the recommended action. */
 function textOf(error: BellwetherError): string {
-  return sendable(error.message).replace(/[.\s]+$/, '') + advice(error);
+  return sanitizeMessage(error.message).replace(/[.\s]+$/, '') + messageSuffix(error);
 }
 
 /**
  * Returns the outcome and recommended action that are appended to every status message. The SDK removes this
  * suffix.
  */
-function advice(error: BellwetherError): string {
+function messageSuffix(error: BellwetherError): string {
   return `. ${OUTCOME_TEXT[error.outcome]} ${error.row.action}`;
 }
 
 /** Truncates a message and replaces lone surrogates, which would make `encodeURI` throw in grpc-js. */
-function sendable(text: string): string {
+function sanitizeMessage(text: string): string {
   return text.slice(0, MESSAGE_CHARS_MAX).replace(/\p{Surrogate}/gu, '\ufffd');
 }
 

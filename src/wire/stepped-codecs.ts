@@ -122,16 +122,16 @@ const ZSTD_STEP_BYTES = 16_384;
 
 export const zstdSteps: Steps = function* (bytes, bytesMax) {
   if (bytes.length === 0) throw new Error('zstd input is empty');
-  const made: Uint8Array[] = [];
+  const output: Uint8Array[] = [];
   let doneBytes = 0;
   const decoder = new Decompress((piece) => {
     doneBytes += piece.length;
     if (doneBytes > bytesMax) throw tooLarge();
-    made.push(piece);
+    output.push(piece);
   });
   for (let at = 0; at < bytes.length; at += ZSTD_STEP_BYTES) {
     const end = at + ZSTD_STEP_BYTES;
     decoder.push(bytes.subarray(at, end), end >= bytes.length);
-    yield* made.splice(0);
+    yield* output.splice(0);
   }
 };

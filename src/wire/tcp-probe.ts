@@ -15,7 +15,11 @@ export type ProbeResult = 'refused' | 'answered' | 'silent';
  * @param address HOST:PORT, with an IPv6 host in brackets.
  * @param timeoutMs Time without a response after which the result is 'silent'.
  */
-export function probe(address: string, timeoutMs: number, told: (result: ProbeResult) => void): () => void {
+export function probe(
+  address: string,
+  timeoutMs: number,
+  onResult: (result: ProbeResult) => void,
+): () => void {
   const socket = connect(socketAddress(address));
   let open = true;
   const end = (): void => {
@@ -23,19 +27,19 @@ export function probe(address: string, timeoutMs: number, told: (result: ProbeRe
     clearTimeout(timer);
     socket.destroy();
   };
-  const tell = (result: ProbeResult): void => {
+  const report = (result: ProbeResult): void => {
     if (!open) return;
     end();
-    told(result);
+    onResult(result);
   };
   // Defer the timeout with setImmediate, so that socket events that arrived while the event loop was blocked are
   // handled first.
-  const timer = setTimeout(() => setImmediate(tell, 'silent'), timeoutMs).unref();
+  const timer = setTimeout(() => setImmediate(report, 'silent'), timeoutMs).unref();
   socket.on('connect', () => {
-    tell('answered');
+    report('answered');
   });
   socket.on('error', () => {
-    tell('refused');
+    report('refused');
   });
   socket.unref();
   return end;

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { computeCrc32cBy, crc32c } from '../../src/base/crc32c.js';
+import { setCrc32cImplementation, crc32c } from '../../src/base/crc32c.js';
 import { fromHex, utf8 } from '../records/hex.js';
 
 /** Bit by bit, as the definition says; nothing in common with the tables. */
@@ -45,12 +45,12 @@ describe('crc32c', () => {
 
   describe('computed by something else', () => {
     afterEach(() => {
-      computeCrc32cBy(undefined);
+      setCrc32cImplementation(undefined);
     });
 
     it('is so for what is long, and only for the part that was asked for', () => {
       const seen: number[] = [];
-      computeCrc32cBy((bytes) => {
+      setCrc32cImplementation((bytes) => {
         seen.push(bytes.length);
         return slowCrc32c(bytes);
       });
@@ -62,7 +62,7 @@ describe('crc32c', () => {
 
     it('is refused when that computes another checksum', () => {
       expect(() => {
-        computeCrc32cBy(() => 0xcbf43926);
+        setCrc32cImplementation(() => 0xcbf43926);
       }).toThrow('check value');
     });
   });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CALL_TIMEOUT_MS } from '../../src/bridge/call-budget.js';
+import { CALL_TIMEOUT_MS } from '../../src/bridge/request-deadline.js';
 import { FakeCluster, failure } from './fake-cluster.js';
 import {
   BridgeHarness,

@@ -7,7 +7,7 @@ import type {
   PartitionInfo,
   PartitionRef,
 } from '../../src/client/types/types.js';
-import type { StoredOffset } from '../../src/client/types/types-offsets.js';
+import type { StoredOffset } from '../../src/client/types/offsets.js';
 import { toLogRecord } from '../../src/client/records/outgoing.js';
 import { BellwetherError, type Reason } from '../../src/errors/bellwether-error.js';
 

@@ -11,7 +11,7 @@ function texts(frames: readonly Frame[]): string[] {
   return frames.map((frame) => {
     if (frame.kind === 'line') return frame.text;
     if (frame.kind === 'blank') return 'blank';
-    return frame.kind === 'unusable' ? `! ${frame.why}` : `! too long: ${frame.envelope}`;
+    return frame.kind === 'unusable' ? `! ${frame.reason}` : `! too long: ${frame.envelope}`;
   });
 }
 

@@ -21,7 +21,7 @@ describe('MessageQueue', () => {
     expect(started).toEqual(['a1', 'b1']);
     expect(queue.labels).toEqual(['a1', 'a2']);
     first.resolve();
-    await queue.isIdle();
+    await queue.waitUntilIdle();
     expect(started).toEqual(['a1', 'b1', 'a2']);
   });
 
@@ -39,7 +39,7 @@ describe('MessageQueue', () => {
     await turn();
     expect(hasStarted).toBe(false);
     second.resolve();
-    await queue.isIdle();
+    await queue.waitUntilIdle();
     expect(hasStarted).toBe(true);
   });
 
@@ -64,7 +64,7 @@ describe('MessageQueue', () => {
     const tasks = [deferred(), deferred()];
     tasks.forEach((task, index) => void queue.add(String(index), 'x', () => task.promise));
     let hasRoom = false;
-    const room = queue.hasRoom().then(() => {
+    const room = queue.waitForCapacity().then(() => {
       hasRoom = true;
     });
     await turn();

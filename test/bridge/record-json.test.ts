@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { writeJson } from '../../src/bridge/json-form.js';
+import { writeJson } from '../../src/bridge/json-writer.js';
 import { fromRecordBytes, toRecordBytes } from '../../src/bridge/record-json.js';
 
 describe('keys and values of records', () => {

@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { CLUSTER_GROUP } from '../../src/broker/metadata/cluster-host.js';
 import { LIMITS } from '../../src/broker/base/limits.js';
 import { DEFAULT_RAFT_TUNING } from '../../src/raft/config.js';
-import { asGroupId, asTerm, type BrokerId } from '../../src/raft/types.js';
+import { asRaftGroupId, asTerm, type BrokerId } from '../../src/raft/types.js';
 import { append, entry, voteRequest } from '../raft/make.js';
 import { MiniCluster } from './mini-cluster.js';
 import { rejection, Watched } from './outcomes.js';
@@ -29,7 +29,7 @@ async function withTopic(): Promise<MiniCluster> {
 }
 
 function role(id: BrokerId): string | undefined {
-  return cluster.at(id).broker.group(cluster.group('orders'))?.raft.role;
+  return cluster.at(id).broker.raftGroup(cluster.group('orders'))?.raft.role;
 }
 
 describe('a cut network', () => {
@@ -208,7 +208,7 @@ describe('creation and deletion', () => {
     cluster.crash('n3');
     await cluster.deleteTopic('n2', 'orders');
     for (const id of ['n1', 'n2']) {
-      expect(cluster.at(id).broker.group(group)).toBeUndefined();
+      expect(cluster.at(id).broker.raftGroup(group)).toBeUndefined();
       expect(cluster.at(id).broker.table.leaderOf(group)).toBeUndefined();
     }
     await cluster.run(100);
@@ -218,7 +218,7 @@ describe('creation and deletion', () => {
     await cluster.until(() => cluster.members.every(({ broker }) => broker.cluster.state.nextGroup > 1));
     await cluster.run(500);
     for (const { id, broker } of cluster.members) {
-      expect([id, broker.cluster.state.topics.size, broker.group(group)]).toEqual([id, 0, undefined]);
+      expect([id, broker.cluster.state.topics.size, broker.raftGroup(group)]).toEqual([id, 0, undefined]);
       expect(await cluster.onDisk(id, group)).toEqual([]);
     }
   });
@@ -276,7 +276,7 @@ describe('creation and deletion', () => {
   it('do not hold up the votes of other groups while they are still to come: group 0 creates them', async () => {
     await withTopic();
     const { broker, handler } = cluster.at('n1');
-    const coming = asGroupId(broker.cluster.state.nextGroup);
+    const coming = asRaftGroupId(broker.cluster.state.nextGroup);
     const message = voteRequest({ from: 'n2', to: 'n1', term: 9, preVote: true, last: [9, 9] });
     const answers = new Watched(
       handler.votesRequested('n2', [
@@ -293,7 +293,7 @@ describe('creation and deletion', () => {
   it('keep what arrives for a group that is about to be created', async () => {
     await withTopic();
     const { broker, handler } = cluster.at('n1');
-    const group = asGroupId(broker.cluster.state.nextGroup);
+    const group = asRaftGroupId(broker.cluster.state.nextGroup);
     const message = voteRequest({ from: 'n2', to: 'n1', term: 1, preVote: true, last: [0, 0] });
     const answers = new Watched(handler.votesRequested('n2', [{ group, message }]));
     await cluster.run(50);
@@ -309,7 +309,7 @@ describe('a broken invariant', () => {
     await withTopic();
     const { broker, handler, fatal } = cluster.at('n1');
     const group = cluster.group('orders');
-    const { term, lastIndex } = broker.group(group)!.raft;
+    const { term, lastIndex } = broker.raftGroup(group)!.raft;
     // A gap between entries: never sent by a sound peer.
     const next = term + 1;
     const entries = [entry(lastIndex + 1, next), entry(lastIndex + 3, next)];

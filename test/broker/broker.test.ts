@@ -157,7 +157,7 @@ describe('a cluster of brokers', () => {
     const leaders = new Map<string, string>();
     const note = (): boolean => {
       for (const { id, broker } of cluster.members) {
-        const raft = broker.group(cluster.group('orders'))?.raft;
+        const raft = broker.raftGroup(cluster.group('orders'))?.raft;
         if (raft?.role !== 'leader') continue;
         expect(leaders.get(String(raft.term)) ?? id).toBe(id);
         leaders.set(String(raft.term), id);

@@ -6,7 +6,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 
 import { CLUSTER_GROUP } from '../../src/broker/metadata/cluster-host.js';
-import type { GroupId } from '../../src/raft/types.js';
+import type { RaftGroupId } from '../../src/raft/types.js';
 import { type Member, MiniCluster } from './mini-cluster.js';
 
 const PARTITIONS = 201;
@@ -18,7 +18,7 @@ afterEach(() => {
   cluster.close();
 });
 
-async function manyPartitions(): Promise<readonly GroupId[]> {
+async function manyPartitions(): Promise<readonly RaftGroupId[]> {
   cluster = await MiniCluster.start();
   await cluster.createTopic('n1', { topic: TOPIC, partitions: PARTITIONS });
   const groups = cluster
@@ -31,13 +31,17 @@ async function manyPartitions(): Promise<readonly GroupId[]> {
 }
 
 /** Every running broker knows a leader of every group. */
-function allLed(groups: readonly GroupId[]): boolean {
+function allLed(groups: readonly RaftGroupId[]): boolean {
   return cluster.members.every(({ broker }) =>
     groups.every((group) => broker.table.leaderOf(group) !== undefined),
   );
 }
 
-function ledBy(id: string, groups: readonly GroupId[], as: Member = cluster.at('n2')): readonly GroupId[] {
+function ledBy(
+  id: string,
+  groups: readonly RaftGroupId[],
+  as: Member = cluster.at('n2'),
+): readonly RaftGroupId[] {
   return groups.filter((group) => as.broker.table.leaderOf(group)?.leader === id);
 }
 
@@ -84,10 +88,10 @@ describe('the death of a broker that leads a third of the groups', () => {
   it('is over with the first campaign of each group: no vote is split', async () => {
     const groups = await manyPartitions();
     const lost = ledBy('n1', groups);
-    const terms = lost.map((group) => cluster.at('n2').broker.group(group)?.raft.term ?? 0);
+    const terms = lost.map((group) => cluster.at('n2').broker.raftGroup(group)?.raft.term ?? 0);
     cluster.crash('n1');
     await cluster.until(() => allLed(groups));
-    expect(lost.map((group) => cluster.at('n2').broker.group(group)?.raft.term)).toEqual(
+    expect(lost.map((group) => cluster.at('n2').broker.raftGroup(group)?.raft.term)).toEqual(
       terms.map((term) => term + 1),
     );
   });

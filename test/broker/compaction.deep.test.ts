@@ -47,7 +47,7 @@ async function create(topic: string, ...replicas: BrokerId[]): Promise<void> {
 }
 
 function holds(id: BrokerId, topic: string): boolean {
-  return cluster.at(id).broker.group(cluster.group(topic)) !== undefined;
+  return cluster.at(id).broker.raftGroup(cluster.group(topic)) !== undefined;
 }
 
 it('a broker that was down while group 0 was compacted has what it should, and nothing else', async () => {
@@ -109,7 +109,7 @@ it('a broker that starts from snapshots of group 0 and of a partition knows what
     const log = cluster.at(id).broker.replica(cluster.group('t'))?.log;
     expect(log?.logStartOffset).toBe(2);
     expect(log?.committedOffset('readers')?.offset).toBe(3);
-    expect(cluster.at(id).broker.group(CLUSTER_GROUP)?.raft.snapshot?.index).toBeGreaterThan(0);
+    expect(cluster.at(id).broker.raftGroup(CLUSTER_GROUP)?.raft.snapshot?.index).toBeGreaterThan(0);
   }
   // A late replica gets the snapshot and what is behind it.
   await move(next, 't', 'n4', 'n2', 'n3');

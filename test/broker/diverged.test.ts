@@ -21,7 +21,7 @@ afterEach(() => {
 function appendOf(from: BrokerId, to: BrokerId, last: number, laterTerms: number): void {
   const { broker, handler } = cluster.at(to);
   const group = cluster.group('orders');
-  const log = broker.group(group)?.log;
+  const log = broker.raftGroup(group)?.log;
   const term = asTerm((broker.table.leaderOf(group)?.term ?? 0) + laterTerms);
   const prevLogIndex = asLogIndex(last);
   const noop = { index: asLogIndex(last + 1), term, kind: ENTRY_KIND.NOOP, payload: new Uint8Array(0) };

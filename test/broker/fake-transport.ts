@@ -4,7 +4,7 @@ import type {
   InGroup,
   LeaderAnnouncement,
   PeerTransport,
-  ReplicaCleaning,
+  CleanerProgress,
   SubmitRequest,
   SubmitResult,
   TransferRequest,
@@ -16,7 +16,7 @@ import type {
   VoteReply,
   VoteRequest,
 } from '../../src/raft/messages.js';
-import type { BrokerId, Entry, GroupId } from '../../src/raft/types.js';
+import type { BrokerId, Entry, RaftGroupId } from '../../src/raft/types.js';
 import type { ConsumerGroupOffset } from '../../src/log/consumer-group-offset.js';
 
 export interface SentAppends {
@@ -37,7 +37,7 @@ export class FakeTransport implements PeerTransport {
   /** What the calls answer; a test replaces them. */
   onTransfer: () => Promise<void> = () => Promise.resolve();
   onSubmit: (request: SubmitRequest) => Promise<SubmitResult> = never;
-  onReadOffsets: (groups: readonly GroupId[]) => Promise<readonly (ConsumerGroupOffset | undefined)[]> =
+  onReadOffsets: (groups: readonly RaftGroupId[]) => Promise<readonly (ConsumerGroupOffset | undefined)[]> =
     never;
 
   connect(peer: BrokerId, addresses: readonly string[]): void {
@@ -91,14 +91,14 @@ export class FakeTransport implements PeerTransport {
     return Promise.resolve([]);
   }
 
-  readCleaning(): Promise<ReplicaCleaning> {
+  readCleaning(): Promise<CleanerProgress> {
     return never();
   }
 
   readOffsets(
     _to: BrokerId,
     _consumerGroup: string,
-    groups: readonly GroupId[],
+    groups: readonly RaftGroupId[],
   ): Promise<readonly (ConsumerGroupOffset | undefined)[]> {
     return this.onReadOffsets(groups);
   }

@@ -73,7 +73,7 @@ describe('a batch that is sent again', () => {
     const request = { topic: TOPIC, partition: 0, before: undefined } as const;
     await cluster.answer(ask(broker, TIMEOUT_MS).deleteRecords(request));
     const group = cluster.group(TOPIC);
-    await cluster.until(() => broker.group(group)?.raft.snapshot !== undefined);
+    await cluster.until(() => broker.raftGroup(group)?.raft.snapshot !== undefined);
     const newcomer = cluster.ids.find((id) => cluster.at(id).broker.replica(group) === undefined) ?? '';
     const replicas = [newcomer];
     await cluster.answer(ask(broker, TIMEOUT_MS).reassignPartition({ topic: TOPIC, partition: 0, replicas }));

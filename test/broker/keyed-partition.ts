@@ -3,7 +3,7 @@ import { CleaningPass, type CleaningTools } from '../../src/broker/maintenance/c
 import { cleaningPlan } from '../../src/broker/maintenance/cleaning-plan.js';
 import { readBatches } from '../../src/broker/partition/read-batches.js';
 import { Repairs } from '../../src/broker/maintenance/repairs.js';
-import { configInForce } from '../../src/cluster/topic-config.js';
+import { effectiveTopicConfig } from '../../src/cluster/topic-config.js';
 import { PartitionLog } from '../../src/log/partition-log.js';
 import { asLogIndex, asTerm, type Entry, ENTRY_KIND } from '../../src/raft/types.js';
 import { decodeRecordBatch } from '../../src/records/batch-decode.js';
@@ -14,7 +14,7 @@ import { asOffset } from '../../src/records/offset.js';
 import { compress, decompress } from '../../src/server/decompress.js';
 import type { GroupLog } from '../../src/storage/raft-log/group-log.js';
 import type { Journal } from '../../src/storage/journal/journal.js';
-import { unpackedBatch } from '../../src/wire/unpacked-batch.js';
+import { decompressBatch } from '../../src/wire/decompress-batch.js';
 import { gzipBatch } from '../records/compressed-batch.js';
 import { type FaultyDisk, settle } from '../storage/faulty-file-system.js';
 import { GroupWriter, openJournal } from '../storage/journal-harness.js';
@@ -26,7 +26,7 @@ export const SMALL = {
   cacheBytes: 0,
   checkpointFiles: 1,
 };
-const COMPACTED = configInForce({
+const COMPACTED = effectiveTopicConfig({
   cleanup_policy: 1,
   min_cleanable_dirty_percent: 0,
   delete_retention_ms: 0,
@@ -84,13 +84,13 @@ export class KeyedPartition {
           other?.log.readEntries(from, asLogIndex(other.log.lastIndex + 1), 3_000) ?? Promise.resolve([]),
       },
       replica: () => ({ log, voters: ['n1', 'n2'], isCompacted: true }),
-      canAsk: () => true,
+      canRepairFrom: () => true,
       log: () => undefined,
     });
     journal.listen({
       onDurable: () => undefined,
       onFailed: () => undefined,
-      mend: (group, damage) => repairs.mend(group, damage),
+      repairSegment: (group, damage) => repairs.repairSegment(group, damage),
       mayKeepFiles: () => opened.keepsFiles,
       machineState: () => partition.checkpoint(log.storedLastIndex, log.segmentStarts),
     });
@@ -151,7 +151,7 @@ export class KeyedPartition {
       compress,
       wallMs: () => Date.now(),
       rest: settle,
-      room: settle,
+      waitForSpace: settle,
     };
     const host = { log: partition, group: { log, isDropped: false } };
     await new CleaningPass(host, COMPACTED, asLogIndex(deletedTo), tools, keysMax).run(plan);
@@ -166,7 +166,7 @@ export class KeyedPartition {
       if (first === undefined) throw new Error(`offset ${offset} is nowhere`);
       const batches = await readBatches(log, { first, last: log.lastIndex, offset, bytesMax: 2_000 });
       for (const batch of batches) {
-        found.push(...decodeRecordBatch(unpackedBatch(batch), offset));
+        found.push(...decodeRecordBatch(decompressBatch(batch), offset));
         offset = endOffsetOf(readBatchHeader(batch));
       }
     }
@@ -176,7 +176,7 @@ export class KeyedPartition {
   /** What a reader should get: no record of which its segment was compared with a later one of its key. */
   get expected(): Written[] {
     const upTo = ({ index }: Written): number =>
-      this.log.stored?.holding(asLogIndex(index))?.cleaned?.upTo ?? 0;
+      this.log.stored?.segmentFor(asLogIndex(index))?.cleaned?.upTo ?? 0;
     return this.written.filter(
       (record) =>
         !this.written.some(

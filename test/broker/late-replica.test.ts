@@ -27,15 +27,15 @@ describe('a replica that was dropped and is made anew', () => {
     // n3 reaches n2 alone, and learns nothing of what follows.
     for (const peer of ['n1', 'n4', 'n5']) partition.cut('n3', peer);
     await partition.move('n4', 'n1', 'n3');
-    await cluster.until(() => cluster.at('n2').broker.group(cluster.group('t')) === undefined);
+    await cluster.until(() => cluster.at('n2').broker.raftGroup(cluster.group('t')) === undefined);
     await cluster.answer(cluster.produce('n4', 't', 'b'));
     // n2 is to come back, but hears nothing of the leader.
     partition.cut('n2', 'n4');
     await partition.move('n4', 'n2', 'n3');
-    await cluster.until(() => cluster.at('n2').broker.group(cluster.group('t')) !== undefined);
+    await cluster.until(() => cluster.at('n2').broker.raftGroup(cluster.group('t')) !== undefined);
     partition.cut('n2', 'n1');
     await cluster.run(5_000);
-    expect(cluster.at('n3').broker.group(cluster.group('t'))?.raft.role).not.toBe('leader');
+    expect(cluster.at('n3').broker.raftGroup(cluster.group('t'))?.raft.role).not.toBe('leader');
     cluster.network.heal();
     await partition.inPlace('n4', 'n2', 'n3');
     await partition.produce('c');
@@ -56,7 +56,9 @@ describe('replicas that were all dropped and are made anew', () => {
     await cluster.answer(ask(broker, TIMEOUT_MS).reassignPartition(order)).catch(() => undefined);
     await cluster.run(3_000);
     const group = cluster.group('t');
-    const leaders = cluster.members.filter(({ broker: each }) => each.group(group)?.raft.role === 'leader');
+    const leaders = cluster.members.filter(
+      ({ broker: each }) => each.raftGroup(group)?.raft.role === 'leader',
+    );
     expect(leaders.map(({ id }) => id)).toEqual([leader]);
     cluster.network.heal();
     await partition.inPlace('n1', 'n2', 'n3');

@@ -27,7 +27,7 @@ export class Rig {
       this.downs.push({ atMs: this.clock.monotonicMs(), cause });
       this.onDown();
     },
-    linkRenewed: () => this.renewals.push(this.clock.monotonicMs()),
+    linkReconnected: () => this.renewals.push(this.clock.monotonicMs()),
   });
 
   constructor() {

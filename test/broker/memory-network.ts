@@ -9,7 +9,7 @@ import type {
   LeaderAnnouncement,
   PeerEvents,
   PeerTransport,
-  ReplicaCleaning,
+  CleanerProgress,
   SubmitRequest,
   SubmitResult,
   TransferRequest,
@@ -22,7 +22,7 @@ import type {
   VoteReply,
   VoteRequest,
 } from '../../src/raft/messages.js';
-import type { BrokerId, Entry, GroupId, LogIndex } from '../../src/raft/types.js';
+import type { BrokerId, Entry, RaftGroupId, LogIndex } from '../../src/raft/types.js';
 import type { ConsumerGroupOffset } from '../../src/log/consumer-group-offset.js';
 import type { ManualClock } from './manual-clock.js';
 
@@ -210,7 +210,7 @@ export class MemoryTransport implements PeerTransport {
   sendHeartbeat(to: BrokerId, sequence: number): void {
     const number = this.streamNumber(to);
     this.#onStream(to, (far) => {
-      if (!far.reaches(this.id)) return;
+      if (!far.isConnectedTo(this.id)) return;
       this.#network.send(to, this.id, (events) => {
         if (this.streamNumber(to) === number) events.heartbeatConfirmed(to, sequence);
       });
@@ -235,15 +235,20 @@ export class MemoryTransport implements PeerTransport {
     return this.#call(to, timeoutMs, (events) => events.submitRequested(request, timeoutMs));
   }
 
-  readEntries(to: BrokerId, group: GroupId, from: LogIndex, timeoutMs: number): Promise<readonly Entry[]> {
+  readEntries(
+    to: BrokerId,
+    group: RaftGroupId,
+    from: LogIndex,
+    timeoutMs: number,
+  ): Promise<readonly Entry[]> {
     return this.#call(to, timeoutMs, (events) => events.entriesRequested(group, from));
   }
 
-  readCleaning(to: BrokerId, group: GroupId, timeoutMs: number): Promise<ReplicaCleaning> {
+  readCleaning(to: BrokerId, group: RaftGroupId, timeoutMs: number): Promise<CleanerProgress> {
     return this.#call(to, timeoutMs, (events) => events.cleaningRequested(group));
   }
 
-  readOffsets(to: BrokerId, consumerGroup: string, groups: readonly GroupId[], timeoutMs: number) {
+  readOffsets(to: BrokerId, consumerGroup: string, groups: readonly RaftGroupId[], timeoutMs: number) {
     return this.#call<readonly (ConsumerGroupOffset | undefined)[]>(to, timeoutMs, (events) =>
       events.offsetsRequested(consumerGroup, groups, timeoutMs),
     );
@@ -309,7 +314,7 @@ export class MemoryTransport implements PeerTransport {
       far.admit(events.identity);
     } catch (error) {
       const refusal = error as BellwetherError;
-      if (refusal.reason === 'CLUSTER_MISMATCH') events.refusedByPeer(peer, refusal);
+      if (refusal.reason === 'CLUSTER_MISMATCH') events.rejectedByPeer(peer, refusal);
       return;
     }
     streams.open = true;

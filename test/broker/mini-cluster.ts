@@ -12,7 +12,7 @@ import { register } from '../../src/broker/registration.js';
 import type { CreateTopicRequest } from '../../src/service/topics/topics.js';
 import type { BellwetherError } from '../../src/errors/bellwether-error.js';
 import type { RaftTuning } from '../../src/raft/config.js';
-import { asLogIndex, type BrokerId, ENTRY_KIND, type GroupId } from '../../src/raft/types.js';
+import { asLogIndex, type BrokerId, ENTRY_KIND, type RaftGroupId } from '../../src/raft/types.js';
 import { decodeRecordBatch } from '../../src/records/batch-decode.js';
 import { encodeRecordBatch } from '../../src/records/batch-encode.js';
 import { decompress } from '../../src/server/decompress.js';
@@ -278,7 +278,7 @@ export class MiniCluster {
     return records.map(({ value }) => new TextDecoder().decode(value));
   }
 
-  group(topic: string, partition = 0): GroupId {
+  group(topic: string, partition = 0): RaftGroupId {
     const found = this.members
       .map(({ broker }) => broker.cluster.state.partition(topic, partition)?.group)
       .find((group) => group !== undefined);
@@ -287,7 +287,7 @@ export class MiniCluster {
   }
 
   /** The records of a group that the disk holds durably, as a broker that starts now would find them. */
-  async onDisk(id: BrokerId, group: GroupId): Promise<string[]> {
+  async onDisk(id: BrokerId, group: RaftGroupId): Promise<string[]> {
     const disk = this.disk(id);
     const copy = new FaultyDisk();
     for (const path of disk.paths()) copy.overwrite(path, disk.inode(path).durable);

@@ -60,7 +60,7 @@ export class MovingPartition {
   /** Has a broker lead the partition. */
   async leads(id: BrokerId): Promise<void> {
     const leader = this.#cluster.at(await this.#cluster.elected('t')).broker;
-    const group = leader.group(this.#cluster.group('t'));
+    const group = leader.raftGroup(this.#cluster.group('t'));
     if (leader.id !== id && group !== undefined) leader.failover.transfer(group, id, 1_000);
     await this.#cluster.until(() => this.#cluster.leaderOf('t') === id);
   }
@@ -74,7 +74,7 @@ export class MovingPartition {
   #hosts(): BrokerId[] {
     const group = this.#cluster.group('t');
     return this.#cluster.members
-      .filter(({ broker }) => broker.group(group) !== undefined)
+      .filter(({ broker }) => broker.raftGroup(group) !== undefined)
       .map(({ id }) => id);
   }
 }

@@ -2,14 +2,14 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Broker } from '../../src/broker/broker.js';
 import { PeerHandler } from '../../src/broker/peer-handler.js';
 import { BellwetherError } from '../../src/errors/bellwether-error.js';
-import type { Refusal } from '../../src/broker/base/peer-port.js';
+import type { PeerRejectionReason } from '../../src/broker/base/peer-port.js';
 import { FaultyDisk } from '../storage/faulty-file-system.js';
 import { openJournal } from '../storage/journal-harness.js';
 import { FakeTransport } from './fake-transport.js';
 import { ManualClock } from './manual-clock.js';
 import { MiniCluster } from './mini-cluster.js';
 
-function refusal(kind: Refusal, text: string): BellwetherError {
+function refusal(kind: PeerRejectionReason, text: string): BellwetherError {
   return new BellwetherError('CLUSTER_MISMATCH', text, { metadata: { refusal: kind } });
 }
 
@@ -65,10 +65,10 @@ describe('a broker whose peers refuse it', () => {
   });
 
   it('goes on while half of them take it, and says that it was removed when most do not', () => {
-    handler.refusedByPeer('n2', REMOVED);
-    handler.refusedByPeer('n2', REMOVED);
+    handler.rejectedByPeer('n2', REMOVED);
+    handler.rejectedByPeer('n2', REMOVED);
     expect(fatal).toEqual([]);
-    handler.refusedByPeer('n3', REMOVED);
+    handler.rejectedByPeer('n3', REMOVED);
     expect(fatal.map(({ reason, message }) => [reason, message])).toEqual([
       [
         'CLUSTER_MISMATCH',
@@ -78,9 +78,9 @@ describe('a broker whose peers refuse it', () => {
   });
 
   it('goes on when one of them has thought better of it', () => {
-    handler.refusedByPeer('n2', REMOVED);
+    handler.rejectedByPeer('n2', REMOVED);
     handler.dataStreamOpened('n2');
-    handler.refusedByPeer('n3', REMOVED);
+    handler.rejectedByPeer('n3', REMOVED);
     expect(fatal).toEqual([]);
   });
 
@@ -89,8 +89,8 @@ describe('a broker whose peers refuse it', () => {
     await start([]);
     const unknown = refusal('UNKNOWN', 'broker n1 is not one of the peers of n2');
     for (let i = 0; i < 100; i++) {
-      handler.refusedByPeer('n2', unknown);
-      handler.refusedByPeer('n2', REMOVED);
+      handler.rejectedByPeer('n2', unknown);
+      handler.rejectedByPeer('n2', REMOVED);
       clock.advance(100);
     }
     expect(fatal).toEqual([]);
@@ -108,7 +108,7 @@ describe('a broker whose peers refuse it', () => {
   it('ends when it joins with an empty disk in place of one that was not declared lost', async () => {
     broker.stop();
     await start([]);
-    handler.refusedByPeer(
+    handler.rejectedByPeer(
       'n2',
       refusal('OTHER_DISK', 'broker n1 was restarted with a different data directory'),
     );
@@ -129,10 +129,10 @@ describe('a broker whose peers refuse it', () => {
     handler.admit(newcomer);
     clock.runDeferred();
     expect(broker.peers.ids).toEqual(['n2', 'n3', 'n4']);
-    handler.refusedByPeer('n2', REMOVED);
-    handler.refusedByPeer('gone', REMOVED);
+    handler.rejectedByPeer('n2', REMOVED);
+    handler.rejectedByPeer('gone', REMOVED);
     expect(fatal).toEqual([]);
-    handler.refusedByPeer('n4', REMOVED);
+    handler.rejectedByPeer('n4', REMOVED);
     expect(fatal).toHaveLength(1);
   });
 });

@@ -1,7 +1,7 @@
 /** The death of a broker among many idle partitions: those that clients need do not wait for the others. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import type { GroupId } from '../../src/raft/types.js';
+import type { RaftGroupId } from '../../src/raft/types.js';
 import { encodeRecordBatch } from '../../src/records/batch-encode.js';
 import { ask } from '../service/tester.js';
 import { MiniCluster } from './mini-cluster.js';
@@ -16,7 +16,7 @@ async function crashed({ isInUse }: { isInUse: boolean }) {
   await cluster.createTopic('n1', { topic: 'many', partitions: PARTITIONS });
   const { table, cluster: metadata } = cluster.at('n2').broker;
   const partitions = metadata.state.topics.get('many')!.partitions;
-  const isLed = ({ group }: { group: GroupId }): boolean => table.leaderOf(group) !== undefined;
+  const isLed = ({ group }: { group: RaftGroupId }): boolean => table.leaderOf(group) !== undefined;
   await cluster.until(() => partitions.every(isLed));
   await cluster.run(1_000);
   const lost = partitions.filter(({ group }) => table.leaderIdOf(group) === 'n1');

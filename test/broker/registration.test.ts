@@ -40,7 +40,7 @@ it('one that comes back with an empty disk joins again too', async () => {
   await loseDisk('n4');
   cluster.replaceDisk('n4');
   const { fatal } = await cluster.restart('n4');
-  await cluster.until(() => n1().group(n1().cluster.group.id)?.raft.voters.includes('n4') === true);
+  await cluster.until(() => n1().raftGroup(n1().cluster.group.id)?.raft.voters.includes('n4') === true);
   expect(fatal).toEqual([]);
 });
 

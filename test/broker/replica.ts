@@ -4,7 +4,7 @@
  */
 
 import type { Clock } from '../../src/broker/base/clock.js';
-import { RaftGroup, type GroupMachine } from '../../src/broker/multiraft/raft-group.js';
+import { RaftGroup, type StateMachine } from '../../src/broker/multiraft/raft-group.js';
 import { BrokerMetrics } from '../../src/metrics/broker-metrics.js';
 import { Outbox, type OutboxEvents } from '../../src/broker/multiraft/outbox.js';
 import { VoteExchange } from '../../src/broker/multiraft/vote-exchange.js';
@@ -12,12 +12,12 @@ import { DEFAULT_RAFT_TUNING, type RaftTuning } from '../../src/raft/config.js';
 import type { AppendReply } from '../../src/raft/messages.js';
 import { Raft } from '../../src/raft/raft.js';
 import {
-  asGroupId,
+  asRaftGroupId,
   asLogIndex,
   asTerm,
   type BrokerId,
   type Entry,
-  type GroupId,
+  type RaftGroupId,
   type LogIndex,
 } from '../../src/raft/types.js';
 import { GroupLog } from '../../src/storage/raft-log/group-log.js';
@@ -38,7 +38,7 @@ export const PLACEMENT = {
 } as const;
 
 /** A state machine that keeps nothing. */
-export const IDLE_MACHINE: GroupMachine = {
+export const IDLE_MACHINE: StateMachine = {
   appended: () => undefined,
   truncatedFrom: () => undefined,
   committedTo: () => undefined,
@@ -52,14 +52,14 @@ export interface ReplicaOptions {
   readonly id?: BrokerId;
   readonly group?: number;
   readonly voters?: readonly BrokerId[];
-  readonly machine?: GroupMachine;
+  readonly machine?: StateMachine;
   readonly tuning?: Partial<RaftTuning>;
   readonly clock?: ManualClock;
 }
 
 export class Replica {
   readonly id: BrokerId;
-  readonly group: GroupId;
+  readonly group: RaftGroupId;
   readonly clock: ManualClock;
   readonly transport = new FakeTransport();
   readonly host: RaftGroup;
@@ -74,12 +74,12 @@ export class Replica {
   constructor(options: ReplicaOptions = {}) {
     const voters = options.voters ?? VOTERS;
     this.id = options.id ?? 'n1';
-    this.group = asGroupId(options.group ?? 1);
+    this.group = asRaftGroupId(options.group ?? 1);
     this.clock = options.clock ?? new ManualClock();
     this.#peers = voters.filter((voter) => voter !== this.id);
     const log = new GroupLog(this.group, { cache: new PayloadCache(0), onReadFailed: () => undefined });
     const machine = options.machine ?? IDLE_MACHINE;
-    const tuning = { ...DEFAULT_RAFT_TUNING, commitRideMs: 0, ...options.tuning };
+    const tuning = { ...DEFAULT_RAFT_TUNING, commitPiggybackMs: 0, ...options.tuning };
     const config = { id: this.id, voters, persistCommit: false, tuning, random: () => 0.5 };
     this.raft = new Raft(config, log, undefined, machine);
     this.host = new RaftGroup(this.group, this.raft, log, machine);

@@ -4,10 +4,10 @@ import { CLUSTER_GROUP } from '../../src/broker/metadata/cluster-host.js';
 import { PeerHandler } from '../../src/broker/peer-handler.js';
 import { LeaderTable } from '../../src/broker/base/leader-table.js';
 import { submitCommand } from '../../src/broker/metadata/submit.js';
-import { leadersElected } from '../../src/service/topics/topics.js';
+import { waitForLeaders } from '../../src/service/topics/topics.js';
 import { encodeResult } from '../../src/cluster/commands.js';
 import { BellwetherError } from '../../src/errors/bellwether-error.js';
-import { asGroupId, asLogIndex, asTerm } from '../../src/raft/types.js';
+import { asRaftGroupId, asLogIndex, asTerm } from '../../src/raft/types.js';
 import { openJournal } from '../storage/journal-harness.js';
 import { FaultyDisk } from '../storage/faulty-file-system.js';
 import { FakeTransport } from './fake-transport.js';
@@ -23,7 +23,7 @@ describe('leadersElected', () => {
   const partitions = [1, 2, 3].map((group) => ({
     topic: 'orders',
     partition: group - 1,
-    group: asGroupId(group),
+    group: asRaftGroupId(group),
     initial: [],
     replicas: [],
     target: undefined,
@@ -34,9 +34,9 @@ describe('leadersElected', () => {
     const table = new LeaderTable(clock, () => true);
     const elect = (group: number): void => {
       const term = asTerm(1);
-      table.learn({ group: asGroupId(group), term, leader: 'n1', inSyncReplicas: [], leaderSinceMs: 0 });
+      table.learn({ group: asRaftGroupId(group), term, leader: 'n1', inSyncReplicas: [], leaderSinceMs: 0 });
     };
-    return { done: new Watched(leadersElected({ table, clock }, { partitions }, 2_000)), elect };
+    return { done: new Watched(waitForLeaders({ table, clock }, { partitions }, 2_000)), elect };
   }
 
   it('waits for the leaders of all partitions, in whichever order they are elected', async () => {

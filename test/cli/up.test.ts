@@ -3,25 +3,27 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { removedText, saysNoMember } from '../../src/cli/launch/broker-end.js';
-import { clusterStarted, partitionsLed } from '../../src/cli/launch/cluster-start.js';
-import { furtherBrokers, type LocalBroker } from '../../src/cli/launch/local-cluster.js';
-import { lossText, notices, noneLeft, type UpState } from '../../src/cli/launch/up-report.js';
+import { removedText, exitedAsNonMember } from '../../src/cli/launch/broker-exit.js';
+import { clusterStarted, waitForPartitionLeaders } from '../../src/cli/launch/cluster-start.js';
+import { findAddedBrokers, type LocalBroker } from '../../src/cli/launch/local-cluster.js';
+import { brokerExitText, notices, allBrokersExited, type UpState } from '../../src/cli/launch/up-report.js';
 import { BellwetherError, type ClusterMetadata } from '../../src/client/index.js';
 import { startBroker, startClient } from '../client/harness.js';
 
 const REMOVED = {
-  how: 'exit code 1',
-  said: 'CLUSTER_MISMATCH: a majority of peers rejected broker n1: broker n1 was removed from the cluster; to add it back',
+  status: 'exit code 1',
+  errorMessage:
+    'CLUSTER_MISMATCH: a majority of peers rejected broker n1: broker n1 was removed from the cluster; to add it back',
 };
 const WIPED = {
-  how: 'exit code 1',
-  said: 'CLUSTER_MISMATCH: a majority of peers rejected broker n1: broker n1 was restarted with a different data directory',
+  status: 'exit code 1',
+  errorMessage:
+    'CLUSTER_MISMATCH: a majority of peers rejected broker n1: broker n1 was restarted with a different data directory',
 };
 
 function local(number: number, isFurther = false): LocalBroker {
   const at = { address: `127.0.0.1:${7000 + number}`, peerAddress: `127.0.0.1:${7100 + number}` };
-  return { id: `n${number}`, ...at, args: ['serve', `--id n${number}`], pid: number, isFurther };
+  return { id: `n${number}`, ...at, args: ['serve', `--id n${number}`], pid: number, isAdded: isFurther };
 }
 
 const [N1, N2, N3, N4] = [local(1), local(2), local(3), local(4, true)];
@@ -84,40 +86,46 @@ describe('the report', () => {
   });
 
   it('says of a further broker why it does not run, that it runs already, or that it is to be added', () => {
-    const taken = { how: 'exit code 1', said: 'ADDRESS_UNAVAILABLE: in use' };
+    const taken = { status: 'exit code 1', errorMessage: 'ADDRESS_UNAVAILABLE: in use' };
     const cluster = { ...SILENT, brokers: [N2, N3, N4], running: [N2, N3] };
     const ends = new Map([['n4', taken]]);
     const seen = (alive: string[], dead: string[]) =>
       notices(
         state({ cluster, ends, metadata: { ...state({}).metadata, brokers: brokers(alive, dead) } }),
       ).join();
-    expect(seen(['n2', 'n3'], ['n4'])).toContain(`is not running (${taken.said})`);
+    expect(seen(['n2', 'n3'], ['n4'])).toContain(`is not running (${taken.errorMessage})`);
     expect(seen(['n2', 'n3', 'n4'], [])).toBe('n4 is already running in another process.');
-    expect(seen(['n2', 'n3'], [])).toBe(`n4 is not a cluster member and did not start: ${taken.said}`);
+    expect(seen(['n2', 'n3'], [])).toBe(
+      `n4 is not a cluster member and did not start: ${taken.errorMessage}`,
+    );
     const waiting = { ...SILENT, brokers: [N2, N3, N4], running: [N2, N3, N4], waiting: new Set(['n4']) };
     expect(notices(state({ cluster: waiting })).join()).toContain('broker add n4=127.0.0.1:7104');
   });
 
   it('gives no advice to start a removed broker again, and claims nothing of a quorum', () => {
-    expect(lossText(N1, REMOVED, [N2, N3])).toBe('n1 was removed from the cluster and has exited.');
-    const killed = lossText(N1, { how: 'SIGKILL', said: undefined }, [N2]);
+    expect(brokerExitText(N1, REMOVED, [N2, N3])).toBe('n1 was removed from the cluster and has exited.');
+    const killed = brokerExitText(N1, { status: 'SIGKILL', errorMessage: undefined }, [N2]);
     expect(killed).toContain('Broker n1 exited (SIGKILL). Local brokers still running: n2.');
     expect(killed).toContain('serve --id n1');
     expect(killed).not.toContain('quorum');
   });
 
   it('speaks at the end of the brokers that it started, not of the cluster, which may run on', () => {
-    expect(noneLeft().message).toBe('all brokers started by this command have exited');
+    expect(allBrokersExited().message).toBe('all brokers started by this command have exited');
   });
 
   it('tells a broker that was removed from one that lost its disk', () => {
-    const error = new BellwetherError('CLUSTER_MISMATCH', REMOVED.said.slice('CLUSTER_MISMATCH: '.length), {
-      metadata: { refusal: 'REMOVED' },
-    });
-    const inOrder = { how: 'exit code 0', said: removedText(error) };
-    expect(inOrder.said).toBe('broker n1 was removed from the cluster; to add it back');
-    expect([REMOVED, inOrder, WIPED].map(saysNoMember)).toEqual([true, true, false]);
-    expect(removedText(new BellwetherError('CLUSTER_MISMATCH', WIPED.said))).toBeUndefined();
+    const error = new BellwetherError(
+      'CLUSTER_MISMATCH',
+      REMOVED.errorMessage.slice('CLUSTER_MISMATCH: '.length),
+      {
+        metadata: { refusal: 'REMOVED' },
+      },
+    );
+    const inOrder = { status: 'exit code 0', errorMessage: removedText(error) };
+    expect(inOrder.errorMessage).toBe('broker n1 was removed from the cluster; to add it back');
+    expect([REMOVED, inOrder, WIPED].map(exitedAsNonMember)).toEqual([true, true, false]);
+    expect(removedText(new BellwetherError('CLUSTER_MISMATCH', WIPED.errorMessage))).toBeUndefined();
   });
 });
 
@@ -169,7 +177,7 @@ describe('the start', () => {
     const metadata = { ...state({}).metadata, topics: [ORDERS] };
     const { address } = await startBroker({ metadata: () => wire(metadata) });
     const client = await startClient([address]);
-    const found = await partitionsLed(client, starting(address, [], 60_000), state({}).metadata);
+    const found = await waitForPartitionLeaders(client, starting(address, [], 60_000), state({}).metadata);
     expect(found.topics).toEqual([ORDERS]);
   });
 
@@ -181,8 +189,8 @@ describe('the start', () => {
         await writeFile(join(data, name, 'broker.json'), '{}');
       }
       await mkdir(join(data, 'n5'));
-      expect(await furtherBrokers(data, 3, 100)).toEqual([4, 12]);
-      expect(await furtherBrokers(join(data, 'none'), 3, 100)).toEqual([]);
+      expect(await findAddedBrokers(data, 3, 100)).toEqual([4, 12]);
+      expect(await findAddedBrokers(join(data, 'none'), 3, 100)).toEqual([]);
     } finally {
       await rm(data, { recursive: true });
     }

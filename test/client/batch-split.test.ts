@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { ProduceStreamRequest } from '../../gen/bellwether/v1/log_service.js';
 import { BellwetherError } from '../../src/errors/bellwether-error.js';
-import { plain } from '../../src/client/records/consumed-batch.js';
+import { uncompressedBatch } from '../../src/client/records/consumed-batch.js';
 import { stampProducer } from '../../src/records/batch-encode.js';
 import { readBatchHeader } from '../../src/records/batch-header.js';
 import { leaderAt, rejection, startBroker, startClient } from './harness.js';
@@ -38,7 +38,7 @@ async function leaderOf(limitBytes: number, named = true) {
 function unpacked(recordBatch: Uint8Array): Uint8Array {
   const header = readBatchHeader(recordBatch);
   const { producerId: id, producerEpoch: epoch, baseSequence } = header;
-  const batch = plain(recordBatch, header);
+  const batch = uncompressedBatch(recordBatch, header);
   stampProducer(batch, { id, epoch, baseSequence });
   return batch;
 }

@@ -6,7 +6,7 @@ import { ClusterState } from '../../src/cluster/cluster-state.js';
 import { type ClusterCommand, encodeCommand } from '../../src/cluster/commands.js';
 import { InvariantError } from '../../src/base/invariant.js';
 import type { Snapshot } from '../../src/raft/log.js';
-import { asGroupId, asLogIndex, asTerm, type Entry, ENTRY_KIND } from '../../src/raft/types.js';
+import { asRaftGroupId, asLogIndex, asTerm, type Entry, ENTRY_KIND } from '../../src/raft/types.js';
 import { decodeUtf8, encodeUtf8 } from '../../src/records/utf8.js';
 
 const name = fc.constantFrom('a', 'b', 'c', 'd');
@@ -49,7 +49,7 @@ function snapshotAt(index: number, data: Uint8Array): Snapshot {
 /** All that can be seen of a state, in its order. */
 function seenOf(state: ClusterState) {
   const { clusterId, nextGroup, brokers, topics } = state;
-  const groups = Array.from({ length: nextGroup + 1 }, (_, group) => asGroupId(group));
+  const groups = Array.from({ length: nextGroup + 1 }, (_, group) => asRaftGroupId(group));
   return {
     clusterId,
     nextGroup,

@@ -9,7 +9,7 @@ import {
   encodeResult,
 } from '../../src/cluster/commands.js';
 import { InvariantError } from '../../src/base/invariant.js';
-import { asGroupId, asLogIndex } from '../../src/raft/types.js';
+import { asRaftGroupId, asLogIndex } from '../../src/raft/types.js';
 
 function createTopic(topic: string, partitions = 1): ClusterCommand {
   const assignments = Array.from({ length: partitions }, () => ['n1', 'n2']);
@@ -48,7 +48,7 @@ const command: fc.Arbitrary<ClusterCommand> = fc.oneof(
     .map((move) => ({ kind: 'cancelReassignment', ...move }) as const),
   fc
     .record({
-      group: fc.nat(2).map(asGroupId),
+      group: fc.nat(2).map(asRaftGroupId),
       index: fc.nat(20).map(asLogIndex),
       voters: members,
       learners: members,
@@ -130,8 +130,8 @@ describe('ClusterState', () => {
           }
         }
         for (let group = 0; group < state.nextGroup + 2; group++) {
-          const assignment = state.assignment(asGroupId(group));
-          expect(state.isDeleted(asGroupId(group))).toBe(seen.has(group) && assignment === undefined);
+          const assignment = state.assignment(asRaftGroupId(group));
+          expect(state.isDeleted(asRaftGroupId(group))).toBe(seen.has(group) && assignment === undefined);
           if (assignment === undefined) continue;
           expect(state.partition(assignment.topic, assignment.partition)).toBe(assignment);
         }

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { desiredMembers, hostsOf, isSettled } from '../../src/cluster/desired.js';
-import { asGroupId } from '../../src/raft/types.js';
+import { asRaftGroupId } from '../../src/raft/types.js';
 import { MembershipRig } from './membership-rig.js';
 
-const CLUSTER = asGroupId(0);
-const FIRST = asGroupId(1);
+const CLUSTER = asRaftGroupId(0);
+const FIRST = asRaftGroupId(1);
 let rig: MembershipRig;
 
 beforeEach(() => {
@@ -34,7 +34,7 @@ describe('desiredMembers of a partition', () => {
   });
 
   it('are nobody for a group that is gone', () => {
-    expect(desiredMembers(rig.state, asGroupId(9))).toEqual([]);
+    expect(desiredMembers(rig.state, asRaftGroupId(9))).toEqual([]);
   });
 });
 
@@ -100,7 +100,7 @@ describe('isSettled', () => {
     expect(isSettled(rig.state, CLUSTER)).toBe(false);
     rig.clusterMembers(3, ['n4', 'n1', 'n2', 'n3']);
     expect(isSettled(rig.state, CLUSTER)).toBe(true);
-    expect(isSettled(rig.state, asGroupId(9))).toBe(true);
+    expect(isSettled(rig.state, asRaftGroupId(9))).toBe(true);
   });
 });
 

@@ -10,14 +10,14 @@ import { type ClusterCommand, decodeCommand, encodeCommand } from '../../src/clu
 import type { LeadershipReport } from '../../src/cluster/leadership-change.js';
 import { HISTORY_BOUNDS, LeadershipHistory } from '../../src/cluster/leadership-history.js';
 import { historyFromJson, historyToJson } from '../../src/cluster/leadership-json.js';
-import { asGroupId } from '../../src/raft/types.js';
+import { asRaftGroupId } from '../../src/raft/types.js';
 
 const ORDERS = { topic: 'orders', partition: 0 };
 const always = (): boolean => true;
 
 function report(group: number, term: number, fields: Partial<LeadershipReport> = {}): LeadershipReport {
   return {
-    group: asGroupId(group),
+    group: asRaftGroupId(group),
     term,
     leader: 'n1',
     previousLeader: 'n2',
@@ -61,7 +61,7 @@ describe('the history of leadership', () => {
       [2, 1, 1],
       [1, 2, 4],
     ]);
-    expect(state.leadership.ofGroup(asGroupId(2)).map(({ term }) => term)).toEqual([3, 4]);
+    expect(state.leadership.ofGroup(asRaftGroupId(2)).map(({ term }) => term)).toEqual([3, 4]);
   });
 
   it('names topic and partition, and keeps them when the topic is gone', () => {
@@ -83,7 +83,7 @@ describe('the history of leadership', () => {
     const wrote = (term: number, firstWriteUs: number): ClusterCommand => ({
       kind: 'recordLeadership',
       changes: [],
-      firstWrites: [{ group: asGroupId(1), term, firstWriteUs }],
+      firstWrites: [{ group: asRaftGroupId(1), term, firstWriteUs }],
     });
     const { changes } = state.apply(wrote(1, 77));
     expect(changes).toMatchObject([{ leadership: [{ sequence: 1, firstWriteUs: 77 }] }]);
@@ -97,7 +97,7 @@ describe('the history of leadership', () => {
     const state = stateWith(2);
     state.apply(record(report(2, 1)));
     for (let term = 1; term <= HISTORY_BOUNDS.perGroupMax + 2; term++) state.apply(record(report(1, term)));
-    const terms = state.leadership.ofGroup(asGroupId(1)).map(({ term }) => term);
+    const terms = state.leadership.ofGroup(asRaftGroupId(1)).map(({ term }) => term);
     expect(terms).toEqual([10, 9, 8, 7, 6, 5, 4, 3]);
     expect(state.leadership.trimmedSequence).toBe(3);
     expect(sequencesOf(state)).toEqual([11, 10, 9, 8, 7, 6, 5, 4, 1]);
@@ -129,7 +129,7 @@ describe('the history of leadership', () => {
   it('forgets a deleted group altogether, once its last change is dropped', () => {
     const history = new LeadershipHistory({ perGroupMax: 8, changesMax: 1 });
     history.record(report(1, 5), ORDERS, always);
-    history.groupDeleted(asGroupId(1));
+    history.groupDeleted(asRaftGroupId(1));
     history.record(report(2, 1), ORDERS, (group) => group !== 1);
     expect([...history.parts.floors]).toEqual([]);
   });
@@ -164,7 +164,7 @@ describe('any order of reports', () => {
       ? {
           kind: 'recordLeadership',
           changes: [],
-          firstWrites: [{ group: asGroupId(group), term, firstWriteUs: term }],
+          firstWrites: [{ group: asRaftGroupId(group), term, firstWriteUs: term }],
         }
       : record(report(group, term, group % 2 === 0 ? {} : { detectUs: undefined, electUs: 5 }));
 
@@ -206,7 +206,7 @@ describe('any order of reports', () => {
         }
         expect(history.size).toBeLessThanOrEqual(7);
         for (let group = 0; group < 5; group++) {
-          const terms = history.ofGroup(asGroupId(group)).map(({ term }) => term);
+          const terms = history.ofGroup(asRaftGroupId(group)).map(({ term }) => term);
           expect(terms.length).toBeLessThanOrEqual(3);
           expect(new Set(terms).size).toBe(terms.length);
         }

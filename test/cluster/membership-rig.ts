@@ -2,7 +2,7 @@
 import { ClusterState } from '../../src/cluster/cluster-state.js';
 import type { BrokerStatus, ClusterChange, PartitionAssignment } from '../../src/cluster/cluster-types.js';
 import type { ClusterCommand } from '../../src/cluster/commands.js';
-import { asGroupId, asLogIndex, type BrokerId } from '../../src/raft/types.js';
+import { asRaftGroupId, asLogIndex, type BrokerId } from '../../src/raft/types.js';
 
 export class MembershipRig {
   readonly state = new ClusterState();
@@ -58,7 +58,7 @@ export class MembershipRig {
     voters: readonly BrokerId[],
     learners: readonly BrokerId[] = [],
   ): ClusterChange['kind'][] {
-    const report = { group: asGroupId(group), index: asLogIndex(index), voters, learners };
+    const report = { group: asRaftGroupId(group), index: asLogIndex(index), voters, learners };
     return this.apply({ kind: 'membershipChanged', ...report });
   }
 

@@ -7,7 +7,7 @@ import { type Candidate, candidatesOf, placeReplicas } from '../../src/cluster/p
 function brokers(racks: readonly string[], dead: readonly string[] = []): Candidate[] {
   return racks.map((rack, i) => {
     const id = `n${String(i + 1)}`;
-    return { id, rack, alive: !dead.includes(id), leaderCount: 0, replicaCount: 0, heirs: new Map() };
+    return { id, rack, alive: !dead.includes(id), leaderCount: 0, replicaCount: 0, successors: new Map() };
   });
 }
 
@@ -32,9 +32,9 @@ describe('placeReplicas', () => {
       const candidates = brokers(Array.from({ length: count }, () => ''));
       const placed = placeReplicas(candidates, 60 * count, 3);
       for (const { id } of candidates) {
-        const heirs = countBy(placed.filter(([leader]) => leader === id).map(([, heir]) => heir ?? ''));
+        const successors = countBy(placed.filter(([leader]) => leader === id).map(([, heir]) => heir ?? ''));
         // More brokers than replicas: who follows goes by the number of replicas first.
-        const several = Object.values(heirs);
+        const several = Object.values(successors);
         expect(several.length).toBeGreaterThan(1);
         expect(Math.max(...several) - Math.min(...several)).toBeLessThanOrEqual(1);
       }
@@ -43,7 +43,7 @@ describe('placeReplicas', () => {
 
   it('goes on where earlier topics have left off', () => {
     const [first, second, third] = brokers(['', '', '']);
-    const loaded = [{ ...first!, heirs: new Map([['n2', 1]]) }, second!, third!];
+    const loaded = [{ ...first!, successors: new Map([['n2', 1]]) }, second!, third!];
     expect(placeReplicas(loaded, 1, 3)).toEqual([['n1', 'n3', 'n2']]);
   });
 
@@ -114,10 +114,10 @@ describe('candidatesOf', () => {
       ],
     });
     expect(candidatesOf(state, ['n2', 'n1'], new Set(['n1']))).toEqual([
-      { id: 'n2', rack: '', alive: false, leaderCount: 1, replicaCount: 2, heirs: new Map([['n1', 1]]) },
+      { id: 'n2', rack: '', alive: false, leaderCount: 1, replicaCount: 2, successors: new Map([['n1', 1]]) },
       {
         ...{ id: 'n1', rack: 'a', alive: true, leaderCount: 2, replicaCount: 3 },
-        heirs: new Map([
+        successors: new Map([
           ['n2', 1],
           ['n3', 1],
         ]),
@@ -134,7 +134,7 @@ describe('candidatesOf', () => {
     }
     state.apply({ kind: 'createTopic', topic: 't', replicationFactor: 2, assignments });
     state.apply({ kind: 'deleteTopic', topic: 't' });
-    const empty = { rack: '', alive: true, leaderCount: 0, replicaCount: 0, heirs: new Map() };
+    const empty = { rack: '', alive: true, leaderCount: 0, replicaCount: 0, successors: new Map() };
     expect(candidatesOf(state, ['n1', 'n2'], new Set(['n1', 'n2']))).toEqual([
       { id: 'n1', ...empty },
       { id: 'n2', ...empty },

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { TOPIC_CONFIG_NAMES as SDK_NAMES } from '../../src/client/types/types-topic-config.js';
+import { TOPIC_CONFIG_NAMES as SDK_NAMES } from '../../src/client/types/topic-config.js';
 import { ClusterState } from '../../src/cluster/cluster-state.js';
 import { decodeCommand, encodeCommand } from '../../src/cluster/commands.js';
 import {
-  configInForce,
+  effectiveTopicConfig,
   isTopicOverrides,
   TOPIC_CONFIG_NAMES,
   type TopicConfigName,
@@ -33,7 +33,7 @@ describe('the configuration of a topic', () => {
   });
 
   it('has a default for every entry that is within its bounds, and Kafka calls it by its points', () => {
-    const inForce = configInForce({});
+    const inForce = effectiveTopicConfig({});
     for (const name of TOPIC_CONFIG_NAMES) {
       expect(topicConfigProblem(name, inForce[name])).toBeUndefined();
       expect(topicConfigName(name.replaceAll('_', '.'))).toBe(name);

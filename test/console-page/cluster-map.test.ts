@@ -1,5 +1,10 @@
 import { expect, it } from 'vitest';
-import { applyChange, arranged, type ClusterMap, tallyOf } from '../../console/base/cluster-map.js';
+import {
+  applyChange,
+  withInternalTopicsLast,
+  type ClusterMap,
+  countLeaders,
+} from '../../console/base/cluster-map.js';
 import type { LeadershipChange } from '../../src/client/index.js';
 
 function mapOf(): ClusterMap {
@@ -17,7 +22,7 @@ function change(given: Partial<LeadershipChange>): LeadershipChange {
 }
 
 it('counts who leads what, and what is not as it should be', () => {
-  expect(tallyOf(mapOf())).toEqual({ partitions: 3, leaderless: 1, notPreferred: 1, ledBy: [1, 1] });
+  expect(countLeaders(mapOf())).toEqual({ partitions: 3, leaderless: 1, notPreferred: 1, ledBy: [1, 1] });
 });
 
 it('a change moves the leader', () => {
@@ -49,7 +54,7 @@ it('topics that the product keeps for itself come last', () => {
     leaders: [],
     preferred: [],
   }));
-  expect(arranged({ ...mapOf(), topics }).topics.map(({ name }) => name)).toEqual([
+  expect(withInternalTopicsLast({ ...mapOf(), topics }).topics.map(({ name }) => name)).toEqual([
     'audit',
     'orders',
     '__consumer_offsets',

@@ -3,8 +3,8 @@ import type { FetchedRecord } from '../../console/api/call.js';
 import {
   byTime,
   isText,
-  isWanted,
-  laidOut,
+  matchesFilter,
+  prettyPrint,
   readCommand,
   sendCommand,
   viewCommand,
@@ -35,24 +35,24 @@ describe('a search', () => {
     // A text, not a pattern.
     [{ key: 'c.*', text: '' }, false],
   ])('for %j finds it: %s', (wanted, isFound) => {
-    expect(isWanted(found, wanted)).toBe(isFound);
+    expect(matchesFilter(found, wanted)).toBe(isFound);
   });
 
   it('finds bytes by their digits, and nothing in null', () => {
-    expect(isWanted(record({ value: { hex: 'ff00' } }), { key: '', text: 'FF0' })).toBe(true);
-    expect(isWanted(record({ value: null }), { key: '', text: 'null' })).toBe(false);
+    expect(matchesFilter(record({ value: { hex: 'ff00' } }), { key: '', text: 'FF0' })).toBe(true);
+    expect(matchesFilter(record({ value: null }), { key: '', text: 'null' })).toBe(false);
   });
 });
 
 describe('JSON', () => {
   it('has a line for each part', () => {
-    expect(laidOut('{"a":[1,"b c"]}')).toBe('{\n  "a": [\n    1,\n    "b c"\n  ]\n}');
+    expect(prettyPrint('{"a":[1,"b c"]}')).toBe('{\n  "a": [\n    1,\n    "b c"\n  ]\n}');
   });
 
   it.each(['{"id":12345678901234567890}', '{"a":1,"a":2}', '{"a":1.0}', '{broken', '12', 'text'])(
     'that would not be the same stays as it is: %s',
     (text) => {
-      expect(laidOut(text)).toBe(text);
+      expect(prettyPrint(text)).toBe(text);
     },
   );
 });

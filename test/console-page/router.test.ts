@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { addressOf, placeOf } from '../../console/base/router.js';
+import { urlOf, parseRoute } from '../../console/base/router.js';
 
 it.each([
   [[], {}],
@@ -8,14 +8,14 @@ it.each([
   [['groups', '..'], {}],
   [['groups', '~.'], {}],
 ])('the address of %j %j leads there', (path, query) => {
-  const { pathname, search } = new URL(addressOf(path, query), 'http://localhost');
-  expect(placeOf(pathname, search)).toEqual({ path, query });
+  const { pathname, search } = new URL(urlOf(path, query), 'http://localhost');
+  expect(parseRoute(pathname, search)).toEqual({ path, query });
 });
 
 it('leaves out what is not given', () => {
-  expect(addressOf(['topics'], { find: '', partition: undefined })).toBe('/console/topics');
+  expect(urlOf(['topics'], { find: '', partition: undefined })).toBe('/console/topics');
 });
 
 it('takes an address that is no valid encoding as it is', () => {
-  expect(placeOf('/console/topics/50%', '')).toEqual({ path: ['topics', '50%'], query: {} });
+  expect(parseRoute('/console/topics/50%', '')).toEqual({ path: ['topics', '50%'], query: {} });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { visible, visibleLine } from '../../console/base/visible-text.js';
+import { escapeInvisible, escapeToOneLine } from '../../console/base/visible-text.js';
 
 describe('text of strangers', () => {
   it.each([
@@ -16,17 +16,17 @@ describe('text of strangers', () => {
     ['half a character', 'x\ud800', 'x‹U+D800›'],
     ['a line separator', 'x\u2028y', 'x‹U+2028›y'],
   ])('shows %s', (_, text, shown) => {
-    expect(visible(text)).toBe(shown);
+    expect(escapeInvisible(text)).toBe(shown);
   });
 
   it.each(['naïve', 'שלום', 'مرحبا', '日本語', '👩‍👩‍👧', '❤️‍🔥', '👩🏽‍🚀', 'a\n\tb', '<b>&amp;</b>'])(
     'leaves %s as it is',
     (text) => {
-      expect(visible(text)).toBe(text);
+      expect(escapeInvisible(text)).toBe(text);
     },
   );
 
   it('on one line the ends of lines are visible as well', () => {
-    expect(visibleLine('a\r\n\tb')).toBe('a␍␊␉b');
+    expect(escapeToOneLine('a\r\n\tb')).toBe('a␍␊␉b');
   });
 });

@@ -1,17 +1,17 @@
 /** The clients behind the console: few, and none while nobody looks. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { BellwetherClient } from '../../src/client/index.js';
-import { Clients, type ShownUser } from '../../src/console/clients.js';
+import { ClientPool, type UserCredentials } from '../../src/console/clients.js';
 
-let opened: ShownUser[];
-let closed: ShownUser[];
-let clients: Clients;
+let opened: UserCredentials[];
+let closed: UserCredentials[];
+let clients: ClientPool;
 
 beforeEach(() => {
   vi.useFakeTimers();
   opened = [];
   closed = [];
-  clients = new Clients((shown) => {
+  clients = new ClientPool((shown) => {
     opened.push(shown);
     const close = (): Promise<void> => Promise.resolve(void closed.push(shown));
     return { close } as BellwetherClient;
@@ -24,8 +24,8 @@ afterEach(() => {
 });
 
 it('each user has one, which is closed once nobody has used it for ten seconds', () => {
-  const alice = [clients.hold({ user: 'alice' }), clients.hold({ user: 'alice' })];
-  clients.hold({ token: 'bob' }).release();
+  const alice = [clients.acquire({ user: 'alice' }), clients.acquire({ user: 'alice' })];
+  clients.acquire({ token: 'bob' }).release();
   expect(opened).toEqual([{ user: 'alice' }, { token: 'bob' }]);
   vi.advanceTimersByTime(10_000);
   expect(closed).toEqual([{ token: 'bob' }]);
@@ -40,26 +40,26 @@ it('each user has one, which is closed once nobody has used it for ten seconds',
 });
 
 it('a further user takes the place of one who does not look, or is told that there is none', () => {
-  clients.hold({ user: 'idle' }).release();
-  const held = Array.from({ length: 16 }, (_, i) => clients.hold({ user: `u${i}` }));
+  clients.acquire({ user: 'idle' }).release();
+  const held = Array.from({ length: 16 }, (_, i) => clients.acquire({ user: `u${i}` }));
   expect(closed).toEqual([{ user: 'idle' }]);
-  expect(() => clients.hold({ user: 'late' })).toThrow(/limit of 16 concurrent users/);
+  expect(() => clients.acquire({ user: 'late' })).toThrow(/limit of 16 concurrent users/);
   held[0]?.release();
-  clients.hold({ user: 'late' });
+  clients.acquire({ user: 'late' });
   expect(closed).toEqual([{ user: 'idle' }, { user: 'u0' }]);
 });
 
 it('serves so many requests at a time that the probes have room', () => {
-  const held = Array.from({ length: 64 }, () => clients.hold({}));
-  expect(() => clients.hold({})).toThrow(/limit of 64 concurrent requests/);
+  const held = Array.from({ length: 64 }, () => clients.acquire({}));
+  expect(() => clients.acquire({})).toThrow(/limit of 64 concurrent requests/);
   held[0]?.release();
-  clients.hold({});
+  clients.acquire({});
 });
 
 it('serves so many open pages that their requests have room', () => {
-  const pages = Array.from({ length: 40 }, () => clients.hold({}, 'stream'));
-  expect(() => clients.hold({}, 'stream')).toThrow(/limit of 40 open pages/);
-  clients.hold({}).release();
+  const pages = Array.from({ length: 40 }, () => clients.acquire({}, 'stream'));
+  expect(() => clients.acquire({}, 'stream')).toThrow(/limit of 40 open pages/);
+  clients.acquire({}).release();
   pages[0]?.release();
-  clients.hold({}, 'stream');
+  clients.acquire({}, 'stream');
 });

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { FetchResult, PartitionLeader, PartitionRef, TransferResult } from '../../src/client/index.js';
 import { connect } from '../../src/client/index.js';
-import { answerError } from '../../src/console/answers.js';
+import { errorResponse } from '../../src/console/responses.js';
 import { createGrpcServer } from '../../src/rpc/grpc-server.js';
 import { type EmbeddedCluster, startEmbeddedCluster } from '../../src/testing/embedded-cluster.js';
 import { rejection } from '../broker/outcomes.js';
@@ -125,7 +125,7 @@ it('a page is told in plain words that a broker runs a release without a console
   onTestFinished(() => older.close(0));
   const client = await connect({ brokers: [`127.0.0.1:${await older.bind('127.0.0.1:0')}`] });
   onTestFinished(() => client.close());
-  const { status, body } = answerError(await rejection(client.metadata()), () => undefined);
+  const { status, body } = errorResponse(await rejection(client.metadata()), () => undefined);
   expect([status, body]).toEqual([
     400,
     expect.stringContaining('older release that does not support the console'),

@@ -24,7 +24,7 @@ beforeEach(() => {
       const close = (): Promise<void> => Promise.resolve(void (clients -= 1));
       return { close, watchLeadership: silence } as Partial<BellwetherClient> as BellwetherClient;
     },
-    onDefect: (error) => {
+    onInternalError: (error) => {
       throw error;
     },
   });
@@ -55,7 +55,7 @@ function ask(name: string, signal: AbortSignal): HttpRequest {
 
 /** Has a page open until `gone`. */
 async function open(gone: AbortSignal): Promise<void> {
-  const { body } = await page.answer(ask('events', gone));
+  const { body } = await page.reply(ask('events', gone));
   if (typeof body === 'string' || body instanceof Uint8Array) throw new Error('this is no stream');
   for await (const _ of body) if (gone.aborted) return;
 }

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { pageAnswer } from '../../src/console/page.js';
+import { servePage } from '../../src/console/page.js';
 import { type EmbeddedCluster, startEmbeddedCluster } from '../../src/testing/embedded-cluster.js';
 import { Browser } from './browser.js';
 
@@ -103,13 +103,13 @@ describe('the page', () => {
   it('is at every address of a view, and runs nothing but its own files', async () => {
     const folder = await built();
     for (const path of ['/console/', '/console/topics', '/console/topics/orders.v1']) {
-      expect(await pageAnswer({ path, headers: {} }, folder), path).toMatchObject({
+      expect(await servePage({ path, headers: {} }, folder), path).toMatchObject({
         status: 200,
         type: 'text/html; charset=utf-8',
         headers: { 'content-security-policy': POLICY, 'referrer-policy': 'no-referrer' },
       });
     }
-    const script = await pageAnswer({ path: '/console/assets/app-1.js', headers: {} }, folder);
+    const script = await servePage({ path: '/console/assets/app-1.js', headers: {} }, folder);
     expect(script).toMatchObject({ status: 200, type: 'text/javascript; charset=utf-8' });
   });
 
@@ -117,7 +117,7 @@ describe('the page', () => {
     const folder = await built();
     await writeFile(new URL('assets/app-1.js.gz', folder), 'packed');
     const ask = (encodings: string) =>
-      pageAnswer({ path: '/console/assets/app-1.js', headers: { 'accept-encoding': encodings } }, folder);
+      servePage({ path: '/console/assets/app-1.js', headers: { 'accept-encoding': encodings } }, folder);
     const packed = await ask('gzip, deflate, br');
     expect(packed).toMatchObject({ headers: { 'content-encoding': 'gzip' }, body: Buffer.from('packed') });
     expect(await ask('identity')).toMatchObject({ body: Buffer.from('1') });
@@ -127,13 +127,13 @@ describe('the page', () => {
     const folder = await built();
     const paths = ['assets/../secret', 'assets/..%2fsecret', 'assets/', 'assets/none.js', 'favicon.ico'];
     for (const path of paths) {
-      expect((await pageAnswer({ path: `/console/${path}`, headers: {} }, folder)).status, path).toBe(404);
+      expect((await servePage({ path: `/console/${path}`, headers: {} }, folder)).status, path).toBe(404);
     }
   });
 
   it('says what to do where it was not built', async () => {
     const folder = new URL('none/', await built());
-    expect(await pageAnswer({ path: '/console/', headers: {} }, folder)).toMatchObject({
+    expect(await servePage({ path: '/console/', headers: {} }, folder)).toMatchObject({
       status: 503,
       body: expect.stringContaining('npm run build'),
     });

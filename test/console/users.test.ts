@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { clientOf } from '../../src/client/connect.js';
 import { Session } from '../../src/client/routing/session.js';
-import type { Shown } from '../../src/client/network/broker-pool.js';
+import type { ClientCredentials } from '../../src/client/network/broker-pool.js';
 import { Tls } from '../../src/security/tls.js';
 import { brokerFiles, type TlsFiles } from '../../src/security/tls-files.js';
 import { bindBroker, type BoundBroker } from '../../src/server/start-broker.js';
@@ -206,7 +206,7 @@ describe('with certificates', () => {
 });
 
 /** Asks for what only administrators are told. @returns 'served', or why not */
-async function usersBy(address: string, shown: Shown): Promise<string> {
+async function usersBy(address: string, shown: ClientCredentials): Promise<string> {
   const client = clientOf(new Session([address], 5_000, shown));
   onTestFinished(() => client.close());
   return client.admin.listUsers().then(

@@ -9,7 +9,7 @@ import { Ajv2019 } from 'ajv/dist/2019.js';
 import { validate } from 'dockerfile-utils';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
-import { addBroker, initAuthority } from '../../src/security/certificate-folder.js';
+import { addBroker, initAuthority } from '../../src/security/certificate-directory.js';
 
 const KUBERNETES = 'deploy/kubernetes';
 const hasTool = (tool: string): boolean => spawnSync(tool, ['--help']).error === undefined;

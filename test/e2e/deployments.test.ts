@@ -7,7 +7,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
 import { freePorts } from '../../src/cli/launch/free-ports.js';
 import { connect } from '../../src/client/index.js';
-import { localCertificates } from '../../src/security/certificate-folder.js';
+import { localCertificates } from '../../src/security/certificate-directory.js';
 import { stopped, temporaryFolder, until } from './processes.js';
 
 /** Far more than it takes: against a hang. */

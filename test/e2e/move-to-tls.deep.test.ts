@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { type BellwetherClient, connect } from '../../src/client/index.js';
-import { localCertificates } from '../../src/security/certificate-folder.js';
+import { localCertificates } from '../../src/security/certificate-directory.js';
 import { type EmbeddedCluster, startEmbeddedCluster } from '../../src/testing/embedded-cluster.js';
 
 const IDS = ['n1', 'n2', 'n3'];

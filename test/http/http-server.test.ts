@@ -12,7 +12,7 @@ import { brokerFiles } from '../../src/security/tls-files.js';
 import { Tls } from '../../src/security/tls.js';
 import { authority, brokerFolder, userFiles } from '../security/certificates.js';
 
-async function start(options: Omit<HttpServerOptions, 'onDefect'> = {}) {
+async function start(options: Omit<HttpServerOptions, 'onInternalError'> = {}) {
   const defects: unknown[] = [];
   const routes = {
     '/open': { isOpen: true, answer: () => ({ status: 200, body: 'ok\n' }) },
@@ -27,7 +27,7 @@ async function start(options: Omit<HttpServerOptions, 'onDefect'> = {}) {
       },
     },
   };
-  const server = new HttpServer(routes, { onDefect: (error) => defects.push(error), ...options });
+  const server = new HttpServer(routes, { onInternalError: (error) => defects.push(error), ...options });
   const port = await server.listen('127.0.0.1:0');
   onTestFinished(() => server.close());
   return { server, port, defects, url: `http://127.0.0.1:${port}` };
@@ -133,7 +133,7 @@ describe('a site of the HTTP listener', () => {
   /** Answers by what is asked for. */
   const site: Site = {
     covers: (path) => path.startsWith('/site/'),
-    async answer({ method, path, query, signal, body }) {
+    async reply({ method, path, query, signal, body }) {
       if (path === '/site/defect') throw new Error('nobody may know');
       if (path === '/site/stream') return { status: 200, body: ticks(signal) };
       if (method === 'GET') return { status: 200, body: Buffer.from(query.get('hex') ?? '', 'hex') };
@@ -152,7 +152,7 @@ describe('a site of the HTTP listener', () => {
     }
   }
 
-  async function startSite(options: Omit<HttpServerOptions, 'onDefect'> = {}) {
+  async function startSite(options: Omit<HttpServerOptions, 'onInternalError'> = {}) {
     const started = await start(options);
     started.server.serve({}, site);
     return started;

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { SERVED } from '../../src/kafka/served.js';
+import { API_HANDLERS } from '../../src/kafka/api-handlers.js';
 
 /** API names by API key, as the Kafka protocol defines them. */
 const API_NAMES: Readonly<Record<number, string>> = {
@@ -41,7 +41,7 @@ const API_NAMES: Readonly<Record<number, string>> = {
 it('docs/KAFKA.md lists every supported API by name, with its version range', () => {
   const rows = [...readFileSync('docs/KAFKA.md', 'utf8').matchAll(/^\| ([A-Z]\w+) +\| (\d+)(?:–(\d+))? /gm)];
   const documented = rows.map(([, name, first, last = first]) => `${name}: ${first} to ${last}`);
-  const served = [...SERVED.values()].map(
+  const served = [...API_HANDLERS.values()].map(
     ({ api: { key, versions } }) => `${API_NAMES[key] ?? `API key ${key}`}: ${versions[0]} to ${versions[1]}`,
   );
   expect(documented.sort()).toEqual(served.sort());

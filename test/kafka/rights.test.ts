@@ -3,9 +3,9 @@ import { Kafka, logLevel, type SASLOptions } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { METADATA, PRODUCE } from '../../src/kafka/protocol/apis.js';
 import { KAFKA_ERROR } from '../../src/kafka/protocol/error-codes.js';
-import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../src/kafka/protocol/login-apis.js';
+import { SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../../src/kafka/protocol/sasl-apis.js';
 import type { Api, ValueOf } from '../../src/kafka/protocol/schema.js';
-import { SERVED } from '../../src/kafka/served.js';
+import { API_HANDLERS } from '../../src/kafka/api-handlers.js';
 import { BYTES_PER_SECOND_MIN } from '../../src/base/limits.js';
 import { encodeRecordBatch } from '../../src/records/batch-encode.js';
 import { type GuardedBroker, startGuardedBroker } from '../service/guarded-broker.js';
@@ -219,9 +219,12 @@ function errorCodes(response: unknown): unknown[] {
 }
 
 it('a user who may only read one topic is refused all else, whatever API is asked', async () => {
-  for (const { api } of SERVED.values()) {
+  for (const { api } of API_HANDLERS.values()) {
     const { code, version = api.versions[1], fields } = HEARD[api.key] ?? {};
-    const entries = Object.entries(api.request).map(([name, { absent }]) => [name, SECRET[name] ?? absent]);
+    const entries = Object.entries(api.request).map(([name, { defaultValue: absent }]) => [
+      name,
+      SECRET[name] ?? absent,
+    ]);
     const request = { ...Object.fromEntries(entries), ...fields } as ValueOf<Api['request']>;
     const client = await open('reader');
     const response = await client.ask(api, version, request);
@@ -235,7 +238,7 @@ it('a user who may only read one topic is refused all else, whatever API is aske
 it('somebody unknown finds brokers, and no topic', async () => {
   const client = await open();
   const request = Object.fromEntries(
-    Object.entries(METADATA.request).map(([name, { absent }]) => [name, absent]),
+    Object.entries(METADATA.request).map(([name, { defaultValue: absent }]) => [name, absent]),
   );
   const response = await client.ask(METADATA, 12, request as ValueOf<typeof METADATA.request>);
   expect(response).toMatchObject({ brokers: [{ nodeId: 1 }], topics: [] });

@@ -11,7 +11,7 @@ it('never says that a record was appended sooner than it was, and not much later
       for (const [nowMs, records] of grown.entries()) {
         const before = endOffset;
         endOffset += records;
-        times.note(asOffset(endOffset), nowMs);
+        times.record(asOffset(endOffset), nowMs);
         for (let offset = before + 1; offset <= endOffset; offset += 1) {
           expect(times.latestMs(asOffset(offset))).toBe(nowMs);
         }

@@ -31,7 +31,7 @@ describe('BatchIndex', () => {
           } else {
             const count = Math.min(each.count, times.length);
             if (each.kind === 'forget') {
-              index.forgetFirst(count);
+              index.removeFirst(count);
               times = times.slice(count);
             } else {
               next -= count;

@@ -1,6 +1,6 @@
 /** Which commits of consumer groups take effect, as the log of the partition decides it. */
 import { describe, expect, it } from 'vitest';
-import type { CommitSettlement, Committer } from '../../src/log/consumer-group-offset.js';
+import type { OffsetCommitResult, Committer } from '../../src/log/consumer-group-offset.js';
 import { PartitionLog } from '../../src/log/partition-log.js';
 import { asLogIndex, asTerm } from '../../src/raft/types.js';
 import { offsetCommit } from './entries.js';
@@ -12,7 +12,7 @@ const claimed = (generation: number): Committer => ({ generation, claim: true })
 /** Commits offsets 1, 2, ... in this order, and says which took effect. */
 function decided(committers: readonly Committer[]): { took: boolean[]; log: PartitionLog } {
   const log = new PartitionLog();
-  const settlements: CommitSettlement[] = [];
+  const settlements: OffsetCommitResult[] = [];
   for (const [i, committer] of committers.entries()) log.appended(offsetCommit(i + 1, 'g', i + 1, committer));
   log.committedTo(asLogIndex(committers.length), (settlement) => settlements.push(settlement));
   expect(settlements.map(({ index }) => index)).toEqual(committers.map((_, i) => i + 1));

@@ -4,7 +4,7 @@ import { producersSize, readProducers, writeProducers } from '../../src/log/prod
 import {
   PRODUCER_WINDOW_BATCHES,
   ProducerState,
-  type SequenceVerdict,
+  type SequenceCheckResult,
 } from '../../src/log/producer-state.js';
 import { asLogIndex, asTerm } from '../../src/raft/types.js';
 import { ByteCursor } from '../../src/records/byte-cursor.js';
@@ -44,7 +44,7 @@ class Log {
   }
 }
 
-function told(verdict: SequenceVerdict): string {
+function told(verdict: SequenceCheckResult): string {
   return verdict.kind === 'duplicate' ? `duplicate of ${String(verdict.batch.baseOffset)}` : verdict.kind;
 }
 
@@ -81,8 +81,8 @@ describe('the sequence of an idempotent producer (ProducerAppendInfo.checkSequen
 
   it('begins no later than with the first batch that was refused, until one is appended', () => {
     const log = new Log();
-    log.state.refused(header(7, 3, 41, 2));
-    log.state.refused(header(7, 3, 43));
+    log.state.rejected(header(7, 3, 41, 2));
+    log.state.rejected(header(7, 3, 43));
     expect(log.state.check(header(7, 3, 43))).toEqual({ kind: 'outOfOrder', expected: 41 });
     expect([log.says(header(7, 3, 41)), log.says(header(7, 3, 40)), log.says(header(8, 3, 43))]).toEqual([
       'next',
@@ -94,26 +94,26 @@ describe('the sequence of an idempotent producer (ProducerAppendInfo.checkSequen
 
   it('begins no later than that over the end of the sequences, and anew in a later epoch', () => {
     const log = new Log();
-    log.state.refused(header(7, 0, SEQUENCE_MAX));
+    log.state.rejected(header(7, 0, SEQUENCE_MAX));
     expect(log.says(header(7, 0, 0))).toBe('outOfOrder');
     expect(log.says(header(7, 1, 5))).toBe('next');
-    log.state.refused(header(7, 1, 0));
-    log.state.refused(header(7, 0, 0));
+    log.state.rejected(header(7, 1, 0));
+    log.state.rejected(header(7, 0, 0));
     expect(log.says(header(7, 1, 5))).toBe('outOfOrder');
   });
 
   it('begins anywhere again once the producer was forgotten, whatever was refused before or while it was known', () => {
     const log = new Log(1);
-    log.state.refused(header(7, 0, 0));
+    log.state.rejected(header(7, 0, 0));
     log.append(header(7, 0, 0)).commit();
-    log.state.refused(header(7, 0, 1));
+    log.state.rejected(header(7, 0, 1));
     log.append(header(8, 0, 0)).commit();
     expect(log.says(header(7, 0, 9))).toBe('next');
   });
 
   it('has a bound for producers of which a batch was refused', () => {
     const log = new Log(2);
-    for (const id of [1, 2, 3]) log.state.refused(header(id, 0, 0));
+    for (const id of [1, 2, 3]) log.state.rejected(header(id, 0, 0));
     expect([1, 2, 3].map((id) => log.says(header(id, 0, 1)))).toEqual(['next', 'outOfOrder', 'outOfOrder']);
   });
 

@@ -14,7 +14,7 @@ describe('the text of metrics', () => {
   it('has help, type and value of each, counters from the start', () => {
     const registry = new Registry();
     const counter = registry.counter('a_total', 'Counts.');
-    registry.kept('gauge', 'process_b', 'Is kept.', () => true);
+    registry.collect('gauge', 'process_b', 'Is kept.', () => true);
     expect(registry.text()).toBe(
       '# HELP bellwether_a_total Counts.\n# TYPE bellwether_a_total counter\nbellwether_a_total 0\n' +
         '# HELP process_b Is kept.\n# TYPE process_b gauge\nprocess_b 1\n',
@@ -28,7 +28,7 @@ describe('the text of metrics', () => {
     const registry = new Registry();
     const counters = registry.counters<'topic'>('a_total', 'Counts.');
     counters.of({ topic: 'a"b\\c\nd' }).add();
-    registry.kept('gauge', 'free', 'Is free.', () => Infinity);
+    registry.collect('gauge', 'free', 'Is free.', () => Infinity);
     expect(samples(registry, 'a_total')).toEqual(['bellwether_a_total{topic="a\\"b\\\\c\\nd"} 1']);
     expect(samples(registry, 'free')).toEqual(['bellwether_free +Inf']);
   });

@@ -18,8 +18,8 @@ const EXISTS = (): boolean => true;
 describe('the traffic of topics', () => {
   it('is told by topic, in both directions', () => {
     const { registry, traffic } = new Rig();
-    traffic.wrote('orders', 3, 100);
-    traffic.read('orders', 50);
+    traffic.recordProduce('orders', 3, 100);
+    traffic.recordFetch('orders', 50);
     expect(registry.text()).toContain('\nbellwether_produce_records_total{topic="orders"} 3\n');
     expect(registry.text()).toContain('\nbellwether_produce_bytes_total{topic="orders"} 100\n');
     expect(registry.text()).toContain('\nbellwether_consume_bytes_total{topic="orders"} 50\n');
@@ -27,15 +27,15 @@ describe('the traffic of topics', () => {
 
   it('of the busiest topics has series, that of the others one', () => {
     const rig = new Rig();
-    for (let i = 0; i < OWN_SERIES_MAX + 50; i++) rig.traffic.wrote(`t${i}`, 1, i);
+    for (let i = 0; i < OWN_SERIES_MAX + 50; i++) rig.traffic.recordProduce(`t${i}`, 1, i);
     expect(rig.written.size).toBe(OWN_SERIES_MAX + 1);
     expect(rig.written.get('_other')).toBe(50);
     expect(rig.traffic.dropped).toBe(50);
     for (let round = 0; round < 3; round++) {
-      rig.traffic.wrote('t249', 1, 10_000);
+      rig.traffic.recordProduce('t249', 1, 10_000);
       rig.traffic.rank(EXISTS);
     }
-    rig.traffic.wrote('t249', 1, 1);
+    rig.traffic.recordProduce('t249', 1, 1);
     expect(rig.written.has('t249')).toBe(true);
     expect(rig.written.size).toBe(OWN_SERIES_MAX + 1);
   });
@@ -47,7 +47,7 @@ describe('the traffic of topics', () => {
     for (let round = 0; round < 50; round++) {
       for (let i = 0; i < OWN_SERIES_MAX + 20; i++) {
         const isBusy = (i + round) % 7 === 0;
-        rig.traffic.wrote(`t${i}`, 1, isBusy ? 10_000 : 1);
+        rig.traffic.recordProduce(`t${i}`, 1, isBusy ? 10_000 : 1);
       }
       rig.traffic.rank(EXISTS);
       for (const [topic, count] of rig.written) {
@@ -60,7 +60,7 @@ describe('the traffic of topics', () => {
 
   it('of a topic that is gone is forgotten', () => {
     const rig = new Rig();
-    rig.traffic.wrote('old', 1, 1);
+    rig.traffic.recordProduce('old', 1, 1);
     rig.traffic.rank((topic) => topic !== 'old');
     expect([...rig.written.keys()]).toEqual(['_other']);
   });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Registry } from '../../src/metrics/registry.js';
-import { SLOW_WRITE_PAUSE_MS, WritePhases, WriteTimes } from '../../src/metrics/write-phases.js';
+import { SLOW_WRITE_LOG_INTERVAL_MS, WritePhases, WriteTimes } from '../../src/metrics/write-phases.js';
 
 /** A write that came at `fromMs`: held for 100 ms, checked for 10, on the disk after 30, on a quorum after 150. */
 function slow(fromMs: number): WriteTimes {
@@ -31,7 +31,7 @@ describe('the phases of a write', () => {
     phases.acknowledged('all', slow(0), 300);
     expect(phases.acknowledged('all', slow(10), 310)).toBeUndefined();
     expect(phases.acknowledged('all', slow(20), 320)).toBeUndefined();
-    const laterMs = 300 + SLOW_WRITE_PAUSE_MS;
+    const laterMs = 300 + SLOW_WRITE_LOG_INTERVAL_MS;
     expect(phases.acknowledged('all', slow(laterMs - 300), laterMs)).toMatchObject({ untold: 2 });
     expect(phases.acknowledged('all', slow(2 * laterMs), 2 * laterMs + 300)).toMatchObject({ untold: 0 });
   });

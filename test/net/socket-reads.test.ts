@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
-import { lendChunks } from '../../src/net/socket-reads.js';
+import { readWithSharedBuffer } from '../../src/net/socket-reads.js';
 
 const SENT = randomBytes(4_000_000);
 
@@ -20,7 +20,7 @@ async function receiver(): Promise<Socket> {
 it('reads every chunk into the same buffer with this Node', async () => {
   const socket = await receiver();
   const buffers = new Set<ArrayBufferLike>();
-  lendChunks(socket, ({ buffer }) => buffers.add(buffer));
+  readWithSharedBuffer(socket, ({ buffer }) => buffers.add(buffer));
   await once(socket, 'close');
   expect(buffers.size).toBe(1);
 });
@@ -31,7 +31,7 @@ it('keeps the order of what was read before, and of what comes between pauses', 
   socket.unshift(socket.read(3));
   await delay(1);
   const chunks: Buffer[] = [];
-  lendChunks(socket, (chunk) => {
+  readWithSharedBuffer(socket, (chunk) => {
     chunks.push(Buffer.from(chunk));
     socket.pause();
     setImmediate(() => socket.resume());
@@ -43,7 +43,7 @@ it('keeps the order of what was read before, and of what comes between pauses', 
 it('reads one chunk at most while it is paused, also right after a resume', async () => {
   const socket = await receiver();
   let chunks = 0;
-  lendChunks(socket, () => (chunks += 1));
+  readWithSharedBuffer(socket, () => (chunks += 1));
   socket.pause().resume().pause();
   await delay(50);
   expect(chunks).toBeLessThanOrEqual(1);

@@ -19,7 +19,7 @@ import {
 } from '../../src/log/partition-snapshot.js';
 import type { ProducerWindow } from '../../src/log/producer-state.js';
 import { decodeMembership, encodeMembership } from '../../src/raft/membership.js';
-import { asGroupId, asLogIndex, asTerm } from '../../src/raft/types.js';
+import { asRaftGroupId, asLogIndex, asTerm } from '../../src/raft/types.js';
 import { asOffset } from '../../src/records/offset.js';
 
 interface Codec<T> {
@@ -91,7 +91,7 @@ const command: fc.Arbitrary<ClusterCommand> = fc.oneof(
   }),
   fc.record({
     kind: fc.constant('membershipChanged' as const),
-    group: fc.nat().map(asGroupId),
+    group: fc.nat().map(asRaftGroupId),
     index,
     voters: brokers,
     learners: brokers,

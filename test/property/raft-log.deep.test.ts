@@ -89,7 +89,7 @@ class Run {
 
   #write(): void {
     this.#sequence += 1;
-    const writtenBefore = this.#log.handedOutIndex;
+    const writtenBefore = this.#log.submittedIndex;
     const { entries, snapshot } = this.#log.takeUnwritten(this.#sequence);
     const commit = asLogIndex(Math.min(this.#commit, writtenBefore));
     this.#disk.write(
@@ -141,7 +141,7 @@ class Run {
     const last = this.#model.length;
     expect([log.lastIndex, log.commitIndex]).toEqual([last, this.#commit]);
     expect(log.durableIndex).toBeLessThanOrEqual(last);
-    expect(log.handedOutIndex).toBeGreaterThanOrEqual(log.durableIndex);
+    expect(log.submittedIndex).toBeGreaterThanOrEqual(log.durableIndex);
     if (base > 0) expect(log.termAt(asLogIndex(base - 1))).toBeUndefined();
     for (let index = base + 1; index <= last; index++) {
       expect(log.termAt(asLogIndex(index))).toBe(this.#model[index - 1]?.term);

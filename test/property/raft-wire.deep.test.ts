@@ -10,7 +10,7 @@ import { AppendEntriesRequest, AppendEntriesResponse } from '../../gen/bellwethe
 import type { InGroup } from '../../src/broker/base/peer-port.js';
 import { BellwetherError } from '../../src/errors/bellwether-error.js';
 import type { Replication, ReplicationReply } from '../../src/raft/messages.js';
-import { asGroupId, asLogIndex, asTerm, type Term } from '../../src/raft/types.js';
+import { asRaftGroupId, asLogIndex, asTerm, type Term } from '../../src/raft/types.js';
 import { encodeAppendEntries } from '../../src/rpc/peers/append-codec.js';
 import {
   repliesFromWire,
@@ -22,7 +22,7 @@ import { append, entry } from '../raft/make.js';
 
 const index = fc.nat(1_000_000).map(asLogIndex);
 const term = fc.nat(1_000).map((value): Term => asTerm(value));
-const group = fc.nat(9).map(asGroupId);
+const group = fc.nat(9).map(asRaftGroupId);
 const name = fc.stringMatching(/^[A-Za-z0-9._-]{1,8}$/);
 const ofSnapshot = { snapshotIndex: index, snapshotTerm: term, checksum: fc.nat(0xffff_ffff) };
 
@@ -56,7 +56,7 @@ const replies = fc.array(
   fc
     .record({ ...ofSnapshot, term, receivedBytes: fc.nat(), installed: fc.boolean() })
     .map((of): InGroup<ReplicationReply> => ({
-      group: asGroupId(1),
+      group: asRaftGroupId(1),
       message: { kind: 'snapshotReply', from: 'n2', to: 'n1', ...of },
     })),
   { maxLength: 5, size: 'max' },

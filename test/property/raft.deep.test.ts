@@ -30,7 +30,7 @@ describe('under any schedule of faults', () => {
     expect(mean((cluster) => cluster.history.leaders.size)).toBeGreaterThan(2);
     expect(mean((cluster) => cluster.history.committed.length)).toBeGreaterThan(20);
     expect(mean((cluster) => cluster.history.confirmedReads.length)).toBeGreaterThan(10);
-    expect(mean((cluster) => cluster.history.refusedReads.length)).toBeGreaterThan(0.5);
+    expect(mean((cluster) => cluster.history.rejectedReads.length)).toBeGreaterThan(0.5);
     expect(mean((cluster) => cluster.history.memberships)).toBeGreaterThan(1);
     expect(mean((cluster) => cluster.history.restores)).toBeGreaterThan(0.2);
   });

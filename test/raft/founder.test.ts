@@ -8,7 +8,7 @@ import { Cluster } from './harness.js';
 import { voteRequest } from './make.js';
 import type { Trace } from './trace.js';
 
-const { founderWaitMs } = DEFAULT_RAFT_TUNING;
+const { initialLeaderWaitMs: founderWaitMs } = DEFAULT_RAFT_TUNING;
 
 describe('a founder', () => {
   it('leads the first term without a vote and without a word, until there is something to replicate', () => {

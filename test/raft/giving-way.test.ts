@@ -72,7 +72,7 @@ describe('a voter', () => {
     cluster.tick();
     const [request] = cluster.network.messages.filter((message) => message.kind === 'voteRequest');
     if (request?.kind !== 'voteRequest') throw new Error('n2 asks for a pre-vote');
-    cluster.raft('n2').voteUnanswered(cluster.nowMs, request);
+    cluster.raft('n2').voteRequestFailed(cluster.nowMs, request);
     expect(cluster.raft('n2').role).toBe('follower');
     expect(waitsMs(cluster, 'n2')).toBeLessThanOrEqual(2 * rankDelayMs);
   });

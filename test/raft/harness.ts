@@ -299,9 +299,9 @@ export class Cluster {
       id,
       voters: this.#initialVoters,
       persistCommit,
-      founder: founded ? this.#initialVoters[0] : undefined,
+      initialLeader: founded ? this.#initialVoters[0] : undefined,
       // The commit index is told at once, unless a test is about its ride on the next append.
-      tuning: { ...DEFAULT_RAFT_TUNING, commitRideMs: 0, ...tuning },
+      tuning: { ...DEFAULT_RAFT_TUNING, commitPiggybackMs: 0, ...tuning },
       random: this.random.next,
     };
     return new Core(config, disk, restarts ? disk.recover() : undefined);

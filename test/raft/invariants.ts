@@ -51,7 +51,7 @@ export class History {
     [];
   /** Snapshots that took the place of a follower's log. */
   restores = 0;
-  readonly refusedReads: { readonly replica: BrokerId; readonly id: ReadId }[] = [];
+  readonly rejectedReads: { readonly replica: BrokerId; readonly id: ReadId }[] = [];
   /** What was committed anywhere when a read was asked that still waits, by replica and read. */
   readonly #reads = new Map<BrokerId, Map<ReadId, number>>();
   readonly #replicas: ReadonlyMap<BrokerId, Replica>;
@@ -173,7 +173,7 @@ export class History {
     for (const key of this.#votes.keys()) if (key.startsWith(`${id}@`)) this.#votes.delete(key);
   }
 
-  #settleReads(replica: Replica, raft: Raft, { confirmedReads, refusedReads, commitIndex }: Ready): void {
+  #settleReads(replica: Replica, raft: Raft, { confirmedReads, rejectedReads, commitIndex }: Ready): void {
     const reads = this.#reads.get(replica.id);
     for (const { id, index } of confirmedReads) {
       const committed = reads?.get(id);
@@ -183,9 +183,9 @@ export class History {
       this.confirmedReads.push({ replica: replica.id, id, index });
       reads?.delete(id);
     }
-    for (const id of refusedReads) {
+    for (const id of rejectedReads) {
       holds(reads?.delete(id) === true, 'I19: a read is settled once', replica);
-      this.refusedReads.push({ replica: replica.id, id });
+      this.rejectedReads.push({ replica: replica.id, id });
     }
     holds(raft.role === 'leader' || !reads?.size, 'I19: who leads no more keeps no reads', replica);
   }

@@ -48,8 +48,8 @@ describe('a follower without a leader', () => {
 describe('a follower whose connection to its leader was renewed', () => {
   it('rests once the leader, which renewed its own, has been heard', () => {
     const cluster = Cluster.withLeader();
-    cluster.input('n3', (raft, nowMs) => raft.peerRenewed(nowMs, 'n1'));
-    cluster.input('n1', (raft, nowMs) => raft.peerRenewed(nowMs, 'n3'));
+    cluster.input('n3', (raft, nowMs) => raft.peerReconnected(nowMs, 'n1'));
+    cluster.input('n1', (raft, nowMs) => raft.peerReconnected(nowMs, 'n3'));
     cluster.settle();
     expect(cluster.raft('n3').leader).toBe('n1');
     expectAtRest(cluster);
@@ -57,7 +57,7 @@ describe('a follower whose connection to its leader was renewed', () => {
 
   it('asks when the leader did not notice, and is told', () => {
     const cluster = Cluster.withLeader();
-    cluster.input('n3', (raft, nowMs) => raft.peerRenewed(nowMs, 'n1'));
+    cluster.input('n3', (raft, nowMs) => raft.peerReconnected(nowMs, 'n1'));
     cluster.advance(1_000);
     expectAtRest(cluster);
     expect(cluster.raft('n1').term).toBe(1);
@@ -67,7 +67,7 @@ describe('a follower whose connection to its leader was renewed', () => {
     const cluster = Cluster.withLeader();
     cluster.network.drop((message) => message.to === 'n3');
     for (const peer of ['n1', 'n2']) cluster.network.close(peer, 'n3');
-    cluster.input('n3', (raft, nowMs) => raft.peerRenewed(nowMs, 'n1'));
+    cluster.input('n3', (raft, nowMs) => raft.peerReconnected(nowMs, 'n1'));
     cluster.advance(400);
     expect(cluster.raft('n3').leader).toBeUndefined();
   });

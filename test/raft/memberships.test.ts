@@ -23,7 +23,7 @@ describe('the membership in force', () => {
     ['the last but one, whatever a restart forgot: it is committed by construction', [0, 5, 9], 2, 5],
     ['that of a snapshot', [7], 7, 7],
   ])('is %s', (_, indexes, commit, expected) => {
-    expect(known(...indexes).inForce(asLogIndex(commit))).toEqual(at(expected));
+    expect(known(...indexes).active(asLogIndex(commit))).toEqual(at(expected));
   });
 });
 
@@ -43,12 +43,12 @@ describe('memberships', () => {
             model.push(at(last));
           } else if (kind === 'cut') {
             const from = Math.max(base + 1, last - by);
-            memberships.cutFrom(asLogIndex(from));
+            memberships.truncateFrom(asLogIndex(from));
             model = model.filter(({ index }, i) => i === 0 || index < from);
             last = Math.min(last, from - 1);
           } else {
             base = Math.min(last, base + by);
-            memberships.beginAfter(asLogIndex(base));
+            memberships.compactTo(asLogIndex(base));
             const inForce = model.findLast(({ index }) => index <= base);
             model = [
               ...(inForce === undefined ? [] : [inForce]),

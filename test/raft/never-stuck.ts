@@ -19,7 +19,7 @@ export function neverStuck(replica: Replica, raft: Raft): void {
     return;
   }
   const lagging = [...raft.progress].some(
-    ([peer, { match, commitConfirmed, readRoundAnswered, readRoundSent }]) =>
+    ([peer, { match, commitConfirmed, readRoundAcked: readRoundAnswered, readRoundSent }]) =>
       raft.isAlive(peer) &&
       (match < raft.lastIndex || commitConfirmed < raft.commitIndex || readRoundAnswered < readRoundSent),
   );

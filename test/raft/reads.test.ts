@@ -187,10 +187,10 @@ describe('a leader that was replaced and does not know it', () => {
     expect(cluster.read('n1').ok).toBe(true);
     for (const peer of ['n2', 'n3']) cluster.suspect('n1', peer);
     cluster.advance(checkQuorumMs - 1);
-    expect([confirmed(cluster), cluster.history.refusedReads]).toEqual([[], []]);
+    expect([confirmed(cluster), cluster.history.rejectedReads]).toEqual([[], []]);
     cluster.advance(1);
     expect(confirmed(cluster)).toEqual([]);
-    expect(cluster.history.refusedReads).toEqual([{ replica: 'n1', id: 1 }]);
+    expect(cluster.history.rejectedReads).toEqual([{ replica: 'n1', id: 1 }]);
   });
 
   it('is not helped by answers that were given before (B29, etcd#20418)', () => {
@@ -212,7 +212,7 @@ describe('a leader that was replaced and does not know it', () => {
     const cluster = replaced();
     cluster.read('n1');
     cluster.step(append({ from: 'n2', to: 'n1', term: 2 }));
-    expect(cluster.history.refusedReads).toEqual([{ replica: 'n1', id: 1 }]);
+    expect(cluster.history.rejectedReads).toEqual([{ replica: 'n1', id: 1 }]);
     expect(cluster.read('n1')).toEqual({ ok: false, reason: 'notLeader' });
   });
 });
@@ -271,10 +271,10 @@ describe('a read is refused', () => {
     const cluster = freshLeader();
     cluster.read('n1');
     cluster.input('n1', (raft, nowMs) => raft.stepDown(nowMs, 'DISK_STALLED'));
-    expect(cluster.history.refusedReads).toEqual([{ replica: 'n1', id: 1 }]);
+    expect(cluster.history.rejectedReads).toEqual([{ replica: 'n1', id: 1 }]);
     const settled = Cluster.withLeader();
     settled.read('n1');
     settled.input('n1', (raft, nowMs) => raft.stepDown(nowMs, 'DISK_STALLED'));
-    expect(settled.history.refusedReads).toEqual([{ replica: 'n1', id: 1 }]);
+    expect(settled.history.rejectedReads).toEqual([{ replica: 'n1', id: 1 }]);
   });
 });

@@ -24,11 +24,11 @@ describe('the terms of a log', () => {
             model.push(term);
           } else if (kind === 'cut') {
             const from = Math.max(base + 1, last - by);
-            terms.cutFrom(asLogIndex(from));
+            terms.truncateFrom(asLogIndex(from));
             model = model.slice(0, from - base);
           } else {
             const next = Math.min(last, base + by);
-            terms.beginAfter(asLogIndex(next), asTerm(model[next - base] ?? 0));
+            terms.compactTo(asLogIndex(next), asTerm(model[next - base] ?? 0));
             model = model.slice(next - base);
             base = next;
           }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { BatchBuilder, type BatchMemory } from '../../src/records/batch-builder.js';
+import { BatchBuilder, type BatchAllocator } from '../../src/records/batch-builder.js';
 import { decodeRecordBatch } from '../../src/records/batch-decode.js';
 import { encodeRecordBatch } from '../../src/records/batch-encode.js';
 import type { LogRecord } from '../../src/records/log-record.js';
@@ -45,12 +45,12 @@ describe('BatchBuilder', () => {
 
   it('makes the same bytes in memory that had something else in it', () => {
     const taken: number[] = [];
-    const used: BatchMemory = {
-      take: (sizeBytes) => {
+    const used: BatchAllocator = {
+      allocate: (sizeBytes) => {
         taken.push(sizeBytes);
         return new Uint8Array(sizeBytes).fill(0xff);
       },
-      giveBack: (block) => taken.splice(taken.indexOf(block.length), 1),
+      free: (block) => taken.splice(taken.indexOf(block.length), 1),
     };
     const builder = new BatchBuilder(65_536, 100, used);
     for (const record of RECORDS) builder.tryAppend(record);

@@ -3,7 +3,7 @@ import { encodeRecordBatch } from '../../src/records/batch-encode.js';
 import { BATCH_HEADER_BYTES, stampBatch } from '../../src/records/batch-header.js';
 import { asOffset } from '../../src/records/offset.js';
 import { RecordWalk } from '../../src/records/record-walk.js';
-import { joined, type RecordSpan, withRecords } from '../../src/records/remaining-records.js';
+import { concatSpans, type RecordSpan, withRecords } from '../../src/records/batch-rewrite.js';
 
 const PRODUCER = { id: 7, epoch: 1, baseSequence: 40 };
 
@@ -24,7 +24,7 @@ export function remaining(kept: readonly number[], baseOffset = 100): Uint8Array
     start = end;
   }
   const maxTimestampMs = 1_000 + (kept.at(-1) ?? -1_001);
-  return withRecords(batch, joined(body, spans), {
+  return withRecords(batch, concatSpans(body, spans), {
     compression: 0,
     recordCount: kept.length,
     maxTimestampMs,

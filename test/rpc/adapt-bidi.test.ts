@@ -18,7 +18,7 @@ async function serveBidi(
 ): Promise<ReturnType<typeof chat>> {
   defects = [];
   const onDefect = (error: unknown): void => void defects.push(error);
-  service = await serve({ chat: adaptBidi(handler, { onDefect, sendBufferBytesMax }) });
+  service = await serve({ chat: adaptBidi(handler, { onInternalError: onDefect, sendBufferBytesMax }) });
   return chat(service.client);
 }
 
@@ -59,8 +59,8 @@ async function openStreamBesideEcho(): Promise<{
 }> {
   const opened = deferred<Stream>();
   const { client } = (service = await serve({
-    chat: adaptBidi(opened.resolve, { onDefect: unexpected, sendBufferBytesMax: 1 }),
-    echo: adaptUnary(async (text: string) => text, { onDefect: unexpected }),
+    chat: adaptBidi(opened.resolve, { onInternalError: unexpected, sendBufferBytesMax: 1 }),
+    echo: adaptUnary(async (text: string) => text, { onInternalError: unexpected }),
   }));
   const call = chat(client);
   call.resume();

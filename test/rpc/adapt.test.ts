@@ -15,7 +15,7 @@ let defects: unknown[] = [];
 
 async function serveUnary(handler: Handler): Promise<TestService> {
   defects = [];
-  service = await serve({ echo: adaptUnary(handler, { onDefect: (error) => defects.push(error) }) });
+  service = await serve({ echo: adaptUnary(handler, { onInternalError: (error) => defects.push(error) }) });
   return service;
 }
 
@@ -105,7 +105,7 @@ describe('adaptUnary', () => {
     const handler = adaptUnary(
       async (_: string, _caller, { signal }) => once(signal, 'abort').then(() => 'late'),
       {
-        onDefect: (error) => answers.push(error),
+        onInternalError: (error) => answers.push(error),
       },
     );
 
@@ -156,7 +156,7 @@ describe('adaptUnary', () => {
           await once(signal, 'abort');
           throw new TypeError('defect');
         },
-        { onDefect: reported.resolve },
+        { onInternalError: reported.resolve },
       ),
     });
 

@@ -9,7 +9,7 @@ import {
 import { LeadershipCause } from '../../gen/bellwether/v1/leadership.js';
 import { LEADERSHIP_CAUSES } from '../../src/cluster/leadership-change.js';
 import type { LeaderAnnouncement } from '../../src/broker/base/peer-port.js';
-import { asGroupId, asTerm } from '../../src/raft/types.js';
+import { asRaftGroupId, asTerm } from '../../src/raft/types.js';
 import {
   announcementFromWire,
   announcementToWire,
@@ -22,7 +22,7 @@ const name = fc.stringMatching(/^[A-Za-z0-9._-]{1,8}$/);
 
 const announcements = fc
   .record({
-    group: fc.nat(9).map(asGroupId),
+    group: fc.nat(9).map(asRaftGroupId),
     term: fc.integer({ min: 1, max: 1_000 }).map(asTerm),
     leader: name,
     cause: fc.constantFrom(...LEADERSHIP_CAUSES),
@@ -57,7 +57,7 @@ describe('an announcement', () => {
 
   it('is refused with a cause that no leader gives', () => {
     const wire = announcementToWire({
-      group: asGroupId(1),
+      group: asRaftGroupId(1),
       term: asTerm(2),
       leader: undefined,
       inSyncReplicas: [],
@@ -73,7 +73,7 @@ describe('an order to campaign', () => {
     'says that it was %s',
     (cause) => {
       const from = { kind: 'timeoutNow', from: 'n1', to: 'n2', term: asTerm(3), cause } as const;
-      const order = { group: asGroupId(1), message: { ...from, blockedMs: 1.234 } };
+      const order = { group: asRaftGroupId(1), message: { ...from, blockedMs: 1.234 } };
       const wire = TimeoutNow.decode(TimeoutNow.encode(timeoutNowToWire(order)).finish());
       expect(timeoutNowFromWire('n1', 'n2', wire)).toEqual(order);
     },

@@ -34,8 +34,13 @@ function newServer(
   server.addService<TestHandlers>(
     { echo: ECHO, chat: CHAT },
     {
-      echo: adaptUnary(handlers.echo ?? (async (request) => Promise.resolve(request)), { onDefect }),
-      chat: adaptBidi(handlers.chat ?? (() => undefined), { onDefect, sendBufferBytesMax: 1_000 }),
+      echo: adaptUnary(handlers.echo ?? (async (request) => Promise.resolve(request)), {
+        onInternalError: onDefect,
+      }),
+      chat: adaptBidi(handlers.chat ?? (() => undefined), {
+        onInternalError: onDefect,
+        sendBufferBytesMax: 1_000,
+      }),
     },
   );
   cleanups.push(async () => server.close(0));

@@ -39,7 +39,7 @@ let address: string;
 
 beforeAll(async () => {
   server = createGrpcServer({ onWarning: expect.fail });
-  const options: AdapterOptions = { onDefect: (error: unknown) => expect.fail(String(error)) };
+  const options: AdapterOptions = { onInternalError: (error: unknown) => expect.fail(String(error)) };
   server.addService<PartitionServiceServer>(PartitionServiceService, {
     partitionLeader: adaptUnary(async (request: PartitionLeaderRequest) => {
       if (request.topic === 'orders') return Promise.resolve(LEADER);

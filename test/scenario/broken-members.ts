@@ -8,7 +8,7 @@ import type { Message } from '../../src/raft/messages.js';
 import { Progress } from '../../src/raft/progress.js';
 import { Raft } from '../../src/raft/raft.js';
 import type { Ready } from '../../src/raft/ready.js';
-import { SnapshotReceipt } from '../../src/raft/snapshot-receipt.js';
+import { SnapshotAssembler } from '../../src/raft/snapshot-assembler.js';
 import { asTerm, ENTRY_KIND, type HardState } from '../../src/raft/types.js';
 
 /** Does `act` while a property of a class is another. The cores are synchronous, so nobody else sees it. */
@@ -120,12 +120,12 @@ class AcksSnapshotEarly extends Raft {
 /** Installs a snapshot without a look at its checksum. */
 class TrustsChunks extends Patched {
   protected override around<T>(act: () => T): T {
-    const get = Object.getOwnPropertyDescriptor(SnapshotReceipt.prototype, 'data')?.get;
-    const trusting = function (this: SnapshotReceipt): unknown {
-      const data = get?.call(this) as SnapshotReceipt['data'];
+    const get = Object.getOwnPropertyDescriptor(SnapshotAssembler.prototype, 'data')?.get;
+    const trusting = function (this: SnapshotAssembler): unknown {
+      const data = get?.call(this) as SnapshotAssembler['data'];
       return data === 'damaged' ? new Uint8Array(this.receivedBytes) : data;
     };
-    return whilePatched(SnapshotReceipt.prototype, 'data', { get: trusting }, act);
+    return whilePatched(SnapshotAssembler.prototype, 'data', { get: trusting }, act);
   }
 }
 

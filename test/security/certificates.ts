@@ -3,9 +3,9 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   type CertificateAndKey,
-  makeAuthority,
-  makeBrokerCertificate,
-  makeUserCertificate,
+  createAuthority,
+  issueBrokerCertificate,
+  issueUserCertificate,
 } from '../../src/security/make-certificate.js';
 import type { TlsFiles } from '../../src/security/tls-files.js';
 
@@ -14,7 +14,7 @@ const DAYS = 2;
 
 /** A CA that lives as long as the test. */
 export function authority(): CertificateAndKey {
-  return makeAuthority(DAYS);
+  return createAuthority(DAYS);
 }
 
 /** Writes the folder of a broker. @returns its path */
@@ -23,7 +23,7 @@ export async function brokerFolder(
   ca: CertificateAndKey,
   { id = 'n1', hosts = LOOPBACK }: { readonly id?: string; readonly hosts?: readonly string[] } = {},
 ): Promise<string> {
-  const broker = makeBrokerCertificate(ca, { id, hosts, days: DAYS });
+  const broker = issueBrokerCertificate(ca, { id, hosts, days: DAYS });
   await mkdir(folder, { recursive: true });
   await writeFile(join(folder, 'ca.crt'), ca.certificate);
   await writeFile(join(folder, 'broker.crt'), broker.certificate);
@@ -38,7 +38,7 @@ export async function userFiles(
   user: string,
   trusted = ca,
 ): Promise<Required<Omit<TlsFiles, 'peerCa'>>> {
-  const made = makeUserCertificate(ca, user, DAYS);
+  const made = issueUserCertificate(ca, user, DAYS);
   const [caPath, cert, key] = ['ca.crt', `${user}.crt`, `${user}.key`].map((name) => join(folder, name)) as [
     string,
     string,

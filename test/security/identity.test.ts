@@ -3,12 +3,12 @@ import type { PeerCertificate } from 'node:tls';
 import { describe, expect, it } from 'vitest';
 import { brokerProblem, userOf } from '../../src/security/identity.js';
 import {
-  makeAuthority,
-  makeBrokerCertificate,
-  makeUserCertificate,
+  createAuthority,
+  issueBrokerCertificate,
+  issueUserCertificate,
 } from '../../src/security/make-certificate.js';
 
-const ca = makeAuthority(2);
+const ca = createAuthority(2);
 
 /** As a connection shows it. */
 function shown({ certificate }: { readonly certificate: string }): PeerCertificate {
@@ -16,7 +16,7 @@ function shown({ certificate }: { readonly certificate: string }): PeerCertifica
 }
 
 const broker = (id: string, ...hosts: string[]): PeerCertificate =>
-  shown(makeBrokerCertificate(ca, { id, hosts, days: 2 }));
+  shown(issueBrokerCertificate(ca, { id, hosts, days: 2 }));
 
 /** One that Bellwether has not made: only its subject says whose it is. */
 function foreign(CN: unknown): PeerCertificate {
@@ -25,7 +25,7 @@ function foreign(CN: unknown): PeerCertificate {
 
 describe('the user of a certificate', () => {
   it('is whom bellwether://user/NAME says', () => {
-    expect(userOf(shown(makeUserCertificate(ca, 'alice', 2)))).toBe('alice');
+    expect(userOf(shown(issueUserCertificate(ca, 'alice', 2)))).toBe('alice');
   });
 
   it('is the common name where there is no such name', () => {
@@ -35,7 +35,7 @@ describe('the user of a certificate', () => {
   it.each([
     ['of two common names', foreign(['alice', 'admin'])],
     ['without a name', foreign(undefined)],
-    ['of a name that looks like two', shown(makeUserCertificate(ca, 'a, URI:bellwether://user/admin', 2))],
+    ['of a name that looks like two', shown(issueUserCertificate(ca, 'a, URI:bellwether://user/admin', 2))],
     ['of a broker', broker('n1')],
   ])('is nobody for one %s', (_, certificate) => {
     expect(userOf(certificate)).toBeUndefined();
@@ -45,7 +45,7 @@ describe('the user of a certificate', () => {
 describe('a caller', () => {
   const hosts = ['10.0.0.1', 'b.example'];
   /** Without bellwether://broker/ID, as others make them. */
-  const wild = shown(makeUserCertificate(ca, 'alice', 2));
+  const wild = shown(issueUserCertificate(ca, 'alice', 2));
 
   it('is the broker that its certificate names, wherever that is', () => {
     expect(brokerProblem(broker('n1', 'elsewhere.example'), 'n1', hosts)).toBeUndefined();

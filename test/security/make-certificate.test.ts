@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import {
-  makeAuthority,
-  makeBrokerCertificate,
-  makeUserCertificate,
+  createAuthority,
+  issueBrokerCertificate,
+  issueUserCertificate,
 } from '../../src/security/make-certificate.js';
 
 /** Past 2049, from when on a date has another form. */
@@ -16,13 +16,13 @@ const DAYS = 10_000;
 const folder = mkdtempSync(join(tmpdir(), 'bellwether-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-const ca = makeAuthority(DAYS);
-const broker = makeBrokerCertificate(ca, {
+const ca = createAuthority(DAYS);
+const broker = issueBrokerCertificate(ca, {
   id: 'n1',
   hosts: ['broker-1.example', '10.0.0.1', '2001:db8::1:2'],
   days: 30,
 });
-const user = makeUserCertificate(ca, 'alice', DAYS);
+const user = issueUserCertificate(ca, 'alice', DAYS);
 
 describe('a certificate', () => {
   it('names the hosts of its broker', () => {

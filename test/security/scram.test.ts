@@ -1,6 +1,6 @@
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { challenge, makeVerifier } from '../../src/security/scram.js';
+import { challenge, createVerifier } from '../../src/security/scram.js';
 
 const sha256 = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest();
 const hmac = (key: Uint8Array, text: string) => createHmac('sha256', key).update(text).digest();
@@ -21,7 +21,7 @@ function proven(first: string, asked: string, token: string, repeats = '') {
 }
 
 const FIRST = 'n,,n=alice,r=abc';
-const VERIFIERS = ['old', 'new'].map((token) => makeVerifier('alice', token));
+const VERIFIERS = ['old', 'new'].map((token) => createVerifier('alice', token));
 
 function ask(first: string) {
   const asked = challenge(first);

@@ -130,7 +130,7 @@ describe('a listener with TLS', () => {
       await rename(join(folder, 'link'), mounted);
     };
     await swap('1');
-    const tls = await open(brokerFiles(mounted), { lookMs: 5 });
+    const tls = await open(brokerFiles(mounted), { reloadIntervalMs: 5 });
     const port = await listen(tls);
     const seen = new Set([(await greet(port)).serial]);
     for (const version of ['2', '3']) {

@@ -1,6 +1,6 @@
 /** Metrics stay small, however large the cluster is: Prometheus keeps each series, and telling them holds the broker up. */
 import { expect, it, onTestFinished } from 'vitest';
-import { Census } from '../../src/broker/census.js';
+import { PartitionStatsCollector } from '../../src/broker/partition-stats.js';
 import { GRPC_CODE } from '../../src/errors/error-table.js';
 import { addBrokerGauges } from '../../src/server/broker-gauges.js';
 import { addProcessMetrics } from '../../src/server/process-metrics.js';
@@ -30,7 +30,7 @@ it('10,000 partitions, thousands of topics and hundreds of consumer groups have 
   expect(broker.cluster.state.byGroup.size).toBeGreaterThan(10_000);
 
   const { metrics } = broker;
-  const census = new Census(broker);
+  const census = new PartitionStatsCollector(broker);
   const connections = { clients: () => 1, peers: () => 1, kafka: () => 1, http: () => 1 };
   addBrokerGauges({
     broker,
@@ -41,7 +41,7 @@ it('10,000 partitions, thousands of topics and hundreds of consumer groups have 
     queuedBytes: () => 0,
   });
   onTestFinished(addProcessMetrics(metrics.registry, createNodeFileSystem()));
-  for (const { topic } of broker.cluster.state.topics.values()) metrics.topics.wrote(topic, 1, 100);
+  for (const { topic } of broker.cluster.state.topics.values()) metrics.topics.recordProduce(topic, 1, 100);
   for (const operation of Object.keys(serviceOf(broker))) {
     for (const code of Object.keys(GRPC_CODE)) metrics.calls.of({ operation, code }).add();
   }

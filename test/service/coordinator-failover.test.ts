@@ -1,6 +1,6 @@
 /** The coordinator of a consumer group dies: the members go on at the next one, and have nothing to do again. */
 import { expect, it, onTestFinished } from 'vitest';
-import { isRefusal, type Joined } from '../../src/groups/membership.js';
+import { isGroupRejection, type JoinResult } from '../../src/groups/membership.js';
 import { MiniCluster } from '../broker/mini-cluster.js';
 import { JOIN } from './join-request.js';
 import { ask } from './tester.js';
@@ -19,7 +19,7 @@ async function started() {
   const named = await cluster.answer(ask(cluster.at(first).broker).joinGroup({ ...JOIN }));
   const { memberId = '' } = named;
   const member = await cluster.answer(ask(cluster.at(first).broker).joinGroup({ ...JOIN, memberId }));
-  if (isRefusal(member)) throw new Error(member.refusal);
+  if (isGroupRejection(member)) throw new Error(member.refusal);
   const assignments = [{ memberId, assignment: ASSIGNMENT }];
   await cluster.answer(ask(cluster.at(first).broker).syncGroup({ ...member, group: GROUP, assignments }));
   const killed = async () => {
@@ -29,7 +29,7 @@ async function started() {
   return { cluster, member, first: ask(cluster.at(first).broker), home: { topic, partition }, killed };
 }
 
-function commit(member: Joined) {
+function commit(member: JoinResult) {
   return { group: GROUP, member, offsets: [{ topic: 't', partition: 0, offset: 0 }] };
 }
 

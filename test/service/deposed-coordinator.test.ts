@@ -1,6 +1,6 @@
 /** A coordinator whose process hung, and that does not know yet that another one has taken its place. */
 import { expect, it, onTestFinished } from 'vitest';
-import { isRefusal } from '../../src/groups/membership.js';
+import { isGroupRejection } from '../../src/groups/membership.js';
 import { MiniCluster } from '../broker/mini-cluster.js';
 import { JOIN } from './join-request.js';
 import { ask } from './tester.js';
@@ -20,7 +20,7 @@ it('does not tell a static member of an earlier generation', async () => {
   const { topic, partition } = await cluster.answer(ask(cluster.at('n1').broker).findGroup({ group: GROUP }));
   const deposed = await cluster.elected(topic, partition);
   const first = await cluster.answer(join(cluster, deposed));
-  if (isRefusal(first)) throw new Error(first.refusal);
+  if (isGroupRejection(first)) throw new Error(first.refusal);
   await cluster.answer(
     ask(cluster.at(deposed).broker).syncGroup({ group: GROUP, ...first, assignments: [] }),
   );

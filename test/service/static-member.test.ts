@@ -1,6 +1,6 @@
 /** A static member whose next process comes while a commit of the one before is under way. */
 import { expect, it, onTestFinished } from 'vitest';
-import { isRefusal, type Joined } from '../../src/groups/membership.js';
+import { isGroupRejection, type JoinResult } from '../../src/groups/membership.js';
 import { MiniCluster } from '../broker/mini-cluster.js';
 import { JOIN } from './join-request.js';
 import { ask } from './tester.js';
@@ -11,13 +11,13 @@ const PLACE = { topic: 't', partition: 0 };
 async function groupOf(cluster: MiniCluster) {
   const anybody = ask(cluster.at('n1').broker);
   const coordinator = ask(cluster.at(await cluster.answer(anybody.findCoordinator({ group: GROUP }))).broker);
-  const join = async (): Promise<Joined> => {
+  const join = async (): Promise<JoinResult> => {
     const joined = await cluster.answer(coordinator.joinGroup({ ...JOIN, instanceId: 'i' }));
-    if (isRefusal(joined)) throw new Error(joined.refusal);
+    if (isGroupRejection(joined)) throw new Error(joined.refusal);
     await cluster.answer(coordinator.syncGroup({ group: GROUP, ...joined, assignments: [] }));
     return joined;
   };
-  const commit = (member: Joined, offset: number) =>
+  const commit = (member: JoinResult, offset: number) =>
     coordinator.commitAsMember({ group: GROUP, member, offsets: [{ ...PLACE, offset }] });
   return { join, commit };
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { SimDisk } from '../../sim/disk.js';
-import { Random } from '../../sim/random.js';
-import { OUTSIDE, Scheduler } from '../../sim/scheduler.js';
+import { SimDisk } from '../../sim/runtime/disk.js';
+import { Random } from '../../sim/runtime/random.js';
+import { OUTSIDE, Scheduler } from '../../sim/runtime/scheduler.js';
 
 async function settled<T>(scheduler: Scheduler, work: Promise<T>): Promise<T> {
   await scheduler.runUntil(scheduler.nowMs + 1_000);
@@ -40,7 +40,7 @@ describe('SimDisk', () => {
   });
 
   it('reports a failed sync once and forgets what it covered (fsyncgate)', async () => {
-    const { scheduler, disk, fileSystem } = written(1, ({ manners }) => {
+    const { scheduler, disk, fileSystem } = written(1, ({ behavior: manners }) => {
       manners.failSync = 'EIO';
     });
     const work = async (): Promise<string[]> => {

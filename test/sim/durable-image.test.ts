@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 import type { Snapshot } from '../../src/raft/log.js';
-import { asGroupId, asLogIndex, asTerm, type Entry, ENTRY_KIND } from '../../src/raft/types.js';
-import { damage } from '../../sim/damage.js';
-import { JOURNAL, SimDisk } from '../../sim/disk.js';
-import { Random } from '../../sim/random.js';
-import { OUTSIDE, Scheduler } from '../../sim/scheduler.js';
+import { asRaftGroupId, asLogIndex, asTerm, type Entry, ENTRY_KIND } from '../../src/raft/types.js';
+import { corruptDisk } from '../../sim/corruption.js';
+import { JOURNAL, SimDisk } from '../../sim/runtime/disk.js';
+import { Random } from '../../sim/runtime/random.js';
+import { OUTSIDE, Scheduler } from '../../sim/runtime/scheduler.js';
 import { createJournalFile, FILE_HEADER_BYTES } from '../../src/storage/format/journal-file.js';
 import { Journal } from '../../src/storage/journal/journal.js';
 
-const GROUP = asGroupId(3);
+const GROUP = asRaftGroupId(3);
 const INCARNATION = '00000000-0000-4000-8000-000000000000';
 
 function entry(index: number, term: number): Entry {
@@ -58,7 +58,7 @@ describe('DurableImage', () => {
     const { disk, append, scheduler } = await written();
     append(entry(1, 1), entry(2, 1));
     await scheduler.runUntil(scheduler.nowMs + 1_000);
-    disk.manners.stalledUntilMs = Infinity;
+    disk.behavior.stalledUntilMs = Infinity;
     append(entry(3, 2));
     await scheduler.runUntil(scheduler.nowMs + 1_000);
     expect(disk.image.groups.get(GROUP)).toMatchObject({ term: 2, votedFor: 'n1', terms: [0, 1, 1] });
@@ -123,7 +123,7 @@ describe('damage at rest', () => {
       }
       await scheduler.runUntil(scheduler.nowMs + 1_000);
       disk.crash();
-      const done = damage(disk, new Random(seed));
+      const done = corruptDisk(disk, new Random(seed));
       // The journal does not read broker.json.
       if (done === undefined || done.what.includes('broker.json')) continue;
       kinds.add(done.isFatal);

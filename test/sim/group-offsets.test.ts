@@ -22,9 +22,9 @@ it.each([
 it('what was committed later is none, nor what the same process has committed without an answer', () => {
   const offsets = offsetsAfter();
   offsets.read(...PLACE, COMMIT, { generation: 4, offset: 50 });
-  offsets.unsure(...PLACE, { ...COMMIT, offset: 90 });
+  offsets.unknownOutcome(...PLACE, { ...COMMIT, offset: 90 });
   offsets.read(...PLACE, COMMIT, { generation: 3, offset: 90 });
-  offsets.unsure(...PLACE, { ...COMMIT, process: 4, offset: 80 });
+  offsets.unknownOutcome(...PLACE, { ...COMMIT, process: 4, offset: 80 });
   expect(() => offsets.read(...PLACE, COMMIT, { generation: 3, offset: 80 })).toThrow('I26');
 });
 

@@ -35,7 +35,7 @@ async function cluster(seed: number, brokers: number): Promise<Stage> {
   const fail = (error: unknown): void => world.fail(error);
   const clients = new Clients(LOAD, world.port, world.random.fork(), world.ids, world.safety, fail);
   await world.start();
-  world.startWatch();
+  world.startPeriodicChecks();
   clients.start();
   await world.run(SETTLE_MS);
   return {

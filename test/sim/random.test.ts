@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Random } from '../../sim/random.js';
+import { Random } from '../../sim/runtime/random.js';
 
 describe('Random', () => {
   it('draws the same for the same seed, and differently for neighbours', () => {

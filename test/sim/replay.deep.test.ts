@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { runSeed } from '../../sim/swarm.js';
+import { runSeed } from '../../sim/runner/swarm.js';
 
 async function traceOf(seed: number): Promise<string> {
   const lines: string[] = [];
-  const { failure } = await runSeed({ seed, fireMs: 2_000, print: (line) => lines.push(line) });
+  const { failure } = await runSeed({ seed, faultPhaseMs: 2_000, print: (line) => lines.push(line) });
   expect(failure?.message).toBeUndefined();
   return lines.join('\n');
 }

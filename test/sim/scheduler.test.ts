@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { OUTSIDE, type Owner, Scheduler } from '../../sim/scheduler.js';
+import { OUTSIDE, type Owner, Scheduler } from '../../sim/runtime/scheduler.js';
 
 describe('Scheduler', () => {
   it('runs events by time, and those of one time in the order of their making', async () => {

@@ -1,5 +1,5 @@
 import { afterAll, describe, expect, it } from 'vitest';
-import { runSeed, type RunReport } from '../../sim/swarm.js';
+import { runSeed, type RunReport } from '../../sim/runner/swarm.js';
 
 const FIXED_SEEDS = [1, 2, 3, 5, 8, 14];
 const FRESH_SEEDS = Array.from({ length: 3 }, () => Math.floor(Math.random() * 1e9));
@@ -8,7 +8,7 @@ const FIRE_MS = 4_000;
 const reports: RunReport[] = [];
 
 async function run(seed: number): Promise<RunReport> {
-  const report = await runSeed({ seed, fireMs: FIRE_MS });
+  const report = await runSeed({ seed, faultPhaseMs: FIRE_MS });
   reports.push(report);
   return report;
 }

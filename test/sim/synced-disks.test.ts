@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { disksThatCount, type SyncedDisk } from '../../sim/checkers/synced-disks.js';
-import { DurableImage } from '../../sim/durable-image.js';
+import { DurableImage } from '../../sim/runtime/durable-image.js';
 
 const image = new DurableImage(() => undefined, 'data/journal');
 const disk = (broker: string, incarnation: string): SyncedDisk => ({ broker, incarnation, image });

@@ -2,12 +2,12 @@ import { writeFile } from 'node:fs/promises';
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 
-import { asGroupId } from '../../src/raft/types.js';
+import { asRaftGroupId } from '../../src/raft/types.js';
 import { type DataDirectoryOptions, openDataDirectory } from '../../src/storage/data-directory.js';
 import { lockDirectory } from '../../src/storage/fs/directory-lock.js';
 import { Journal } from '../../src/storage/journal/journal.js';
 import { createNodeFileSystem } from '../../src/storage/fs/node-file-system.js';
-import { hasForgotten } from '../../src/storage/fs/storage-errors.js';
+import { isJournalTailMissing } from '../../src/storage/fs/storage-errors.js';
 import { FaultyDisk, settle } from './faulty-file-system.js';
 import { filePath, GroupWriter, rejection } from './journal-harness.js';
 import { temporaryDirectory } from './temporary-directory.js';
@@ -141,7 +141,7 @@ describe('a data folder', () => {
       const before = await folder(disk);
       disk.overwrite('data/segments/1/00000000000000000001-1.log', new Uint8Array(9));
       disk.callsLeft = calls;
-      void before.startOver(next).then(() => (isDone = true));
+      void before.reinitialize(next).then(() => (isDone = true));
       while (!isDone && disk.callsLeft > 0) await settle();
       disk.callsLeft = Infinity;
       disk.crash(
@@ -164,9 +164,9 @@ describe('a data folder', () => {
     const disk = new FaultyDisk();
     await folder(disk);
     disk.delete(filePath(1));
-    expect(hasForgotten(await rejection(folder(disk)))).toBe(true);
+    expect(isJournalTailMissing(await rejection(folder(disk)))).toBe(true);
     const next = '00000000-0000-4000-8000-00000000abcd';
-    await (await folder(disk, { mayLackJournal: true })).startOver(next);
+    await (await folder(disk, { mayLackJournal: true })).reinitialize(next);
     const { incarnation, bootstrapVoters } = await folder(disk);
     expect({ incarnation, bootstrapVoters }).toEqual({ incarnation: next, bootstrapVoters: [] });
   });
@@ -193,7 +193,7 @@ describe('a data folder', () => {
         await settle();
         disk.crash(() => false);
         const { groups } = await openJournalOf(disk, await folder(disk));
-        expect([...groups.keys()]).toEqual([asGroupId(1)]);
+        expect([...groups.keys()]).toEqual([asRaftGroupId(1)]);
       }
     }
   });

@@ -1,7 +1,7 @@
 /** A data folder that holds every form that is stored, and ways to make those of another release of them. */
 import { crc32 } from 'node:zlib';
 
-import { KNOWN_FORMS } from '../../src/broker/base/known-forms.js';
+import { FORMAT_CHECKS } from '../../src/broker/base/format-checks.js';
 import { encodeClusterSnapshot } from '../../src/cluster/cluster-snapshot.js';
 import { ClusterState } from '../../src/cluster/cluster-state.js';
 import { encodeCommand } from '../../src/cluster/commands.js';
@@ -41,7 +41,7 @@ export async function start(disk: FaultyDisk, checkpointFiles = Infinity) {
     lock: () => Promise.resolve({ release: () => Promise.resolve() }),
   });
   return Journal.open({
-    ...{ fileSystem, directory, incarnation, forms: KNOWN_FORMS, checkpointFiles },
+    ...{ fileSystem, directory, incarnation, formatValidator: FORMAT_CHECKS, checkpointFiles },
     ...{ fileBytes: 6_000, preallocateBytes: 512, ballastBytes: 4_096 },
     markPause: () => new Promise(() => undefined),
   });

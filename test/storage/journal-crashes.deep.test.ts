@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { asGroupId, ENTRY_KIND } from '../../src/raft/types.js';
+import { asRaftGroupId, ENTRY_KIND } from '../../src/raft/types.js';
 import type { Journal, JournalWrite } from '../../src/storage/journal/journal.js';
 import type { RecoveredGroup } from '../../src/storage/journal/journal-replay.js';
 import { FaultyDisk, settle } from './faulty-file-system.js';
@@ -104,7 +104,7 @@ class Run {
       const known = model.get(spec.group) ?? EMPTY_GROUP;
       if (spec.kind === 'drop') {
         if (!model.has(spec.group)) continue;
-        writes.push({ kind: 'dropGroup', group: asGroupId(spec.group) });
+        writes.push({ kind: 'dropGroup', group: asRaftGroupId(spec.group) });
         this.#writers.delete(spec.group);
         this.#recovered = new Map([...this.#recovered].filter(([id]) => id !== spec.group));
         const next = new Map(model);
@@ -134,7 +134,7 @@ class Run {
     const commit = Math.max(known.commit, lastOf(known) - 1);
     this.#writer(journal, spec.group);
     this.#push(model, spec.group, { ...known, term, vote, commit });
-    return { kind: 'hardState', group: asGroupId(spec.group), state: hardState(term, vote, commit) };
+    return { kind: 'hardState', group: asRaftGroupId(spec.group), state: hardState(term, vote, commit) };
   }
 
   #entries(
@@ -159,7 +159,7 @@ class Run {
       next = { ...next, entries: [...next.entries, { term, text, voter }] };
       this.#push(model, spec.group, next);
     }
-    return { kind: 'entries', group: asGroupId(spec.group), entries };
+    return { kind: 'entries', group: asRaftGroupId(spec.group), entries };
   }
 
   #snapshot(
@@ -183,7 +183,7 @@ class Run {
     this.#writer(journal, spec.group).log.install(snapshot);
     const text = `${index}/${term}/${voter}:state${this.#payloadSeed}`;
     this.#push(model, spec.group, withSnapshot(known, index, term, text));
-    return [{ kind: 'snapshot', group: asGroupId(spec.group), snapshot }];
+    return [{ kind: 'snapshot', group: asRaftGroupId(spec.group), snapshot }];
   }
 
   #writer(journal: Journal, id: number): GroupWriter {

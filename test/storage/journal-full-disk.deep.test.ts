@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { asGroupId } from '../../src/raft/types.js';
+import { asRaftGroupId } from '../../src/raft/types.js';
 import type { JournalOptions } from '../../src/storage/journal/journal-options.js';
 import { FaultyDisk, settle } from './faulty-file-system.js';
 import {
@@ -52,10 +52,10 @@ describe('a journal on a disk that is full', () => {
     expect(reports).toEqual({ durable: [2, 3, 4], failed: [] });
     // Until somebody has looked how much is free: room from the ballast is not for records.
     expect(journal.isFull).toBe(true);
-    journal.tight(undefined);
+    journal.reportFreeSpace(undefined);
     expect(journal.isFull).toBe(false);
     disk.crash(() => false);
-    expect(logText((await openJournal(disk)).groups.get(asGroupId(1))!.log)).toEqual(logText(writer.log));
+    expect(logText((await openJournal(disk)).groups.get(asRaftGroupId(1))!.log)).toEqual(logText(writer.log));
   });
 
   it('writes a small batch again whose own sync found no room: all of it goes to the disk anew', async () => {
@@ -66,7 +66,7 @@ describe('a journal on a disk that is full', () => {
     await retry();
     expect(reports).toEqual({ durable: [2, 3], failed: [] });
     disk.crash(() => false);
-    expect(logText((await openJournal(disk)).groups.get(asGroupId(1))!.log)).toEqual(logText(writer.log));
+    expect(logText((await openJournal(disk)).groups.get(asRaftGroupId(1))!.log)).toEqual(logText(writer.log));
   });
 
   it('stops when the sync of a large batch finds no room: nobody knows what it wrote (B10)', async () => {
@@ -87,7 +87,7 @@ describe('a journal on a disk that is full', () => {
       await settle();
       disk.crash(() => keep);
       disk.isFull = false;
-      expect((await openJournal(disk)).groups.get(asGroupId(1))?.log.lastIndex).toBe(1);
+      expect((await openJournal(disk)).groups.get(asRaftGroupId(1))?.log.lastIndex).toBe(1);
     }
   });
 
@@ -105,7 +105,7 @@ describe('a journal on a disk that is full', () => {
     expect(reports).toEqual({ durable: [2, 3, 4], failed: [] });
     expect(disk.paths()).toContain(filePath(2));
     disk.crash(() => false);
-    expect((await openJournal(disk)).groups.get(asGroupId(1))?.log.lastIndex).toBe(3);
+    expect((await openJournal(disk)).groups.get(asRaftGroupId(1))?.log.lastIndex).toBe(3);
   });
 
   it('writes over what was cut short before it begins a new file to make room', async () => {
@@ -113,7 +113,7 @@ describe('a journal on a disk that is full', () => {
     disk.isFull = true;
     writer.append(entry(2, 1, 'x'.repeat(900)));
     await settle();
-    journal.makeRoom();
+    journal.reclaimSpace();
     await retry();
     disk.isFull = false;
     await retry();
@@ -122,7 +122,7 @@ describe('a journal on a disk that is full', () => {
     expect(reports.failed).toEqual([]);
     expect(disk.paths()).toContain(filePath(2));
     disk.crash(() => true);
-    expect((await openJournal(disk)).groups.get(asGroupId(1))?.log.lastIndex).toBe(3);
+    expect((await openJournal(disk)).groups.get(asRaftGroupId(1))?.log.lastIndex).toBe(3);
   });
 
   it('can be closed: what nobody was told of is given up', async () => {
@@ -135,7 +135,7 @@ describe('a journal on a disk that is full', () => {
     await closed;
     disk.isFull = false;
     disk.crash(() => true);
-    expect((await openJournal(disk)).groups.get(asGroupId(1))?.log.lastIndex).toBe(1);
+    expect((await openJournal(disk)).groups.get(asRaftGroupId(1))?.log.lastIndex).toBe(1);
   });
 });
 
@@ -161,7 +161,7 @@ describe('a journal on a disk that is small', () => {
     });
     const reports = recordReports(journal);
     for (let step = 0; journal.ballastMissing > 0; step++) {
-      journal.stockUp();
+      journal.growBallast();
       await settle();
       expect(step).toBeLessThan(100);
     }
@@ -186,7 +186,7 @@ describe('a journal on a disk that is small', () => {
     await settle();
     expect(reports.durable.at(-1)).toBe(votedIn);
     disk.crash(() => false);
-    expect((await openJournal(disk, SMALL)).groups.get(asGroupId(1))?.hardState.votedFor).toBe('n2');
+    expect((await openJournal(disk, SMALL)).groups.get(asRaftGroupId(1))?.hardState.votedFor).toBe('n2');
   });
 
   it('gets room by a deletion, though it has none to copy what it holds, and takes its ballast again', async () => {
@@ -195,15 +195,15 @@ describe('a journal on a disk that is small', () => {
     writer.install(snapshotOf(index - 1, 1, 'state', 'n1'));
     await settle();
     for (let look = 0; look < 10; look++) {
-      journal.tight(0);
-      journal.makeRoom();
+      journal.reportFreeSpace(0);
+      journal.reclaimSpace();
       await rest();
     }
     expect(reports.failed).toEqual([]);
     expect(disk.usedBytes).toBeLessThan(usedBytes / 3);
-    journal.tight(undefined);
+    journal.reportFreeSpace(undefined);
     for (let step = 0; step < 10; step++) {
-      journal.stockUp();
+      journal.growBallast();
       await settle();
     }
     expect(journal.ballastMissing).toBe(0);
@@ -211,7 +211,7 @@ describe('a journal on a disk that is small', () => {
     await settle();
     disk.crash(() => false);
     const { groups } = await openJournal(disk, SMALL);
-    expect(logText(groups.get(asGroupId(1))!.log)).toEqual(logText(writer.log));
+    expect(logText(groups.get(asRaftGroupId(1))!.log)).toEqual(logText(writer.log));
   });
 
   it('keeps in segments nothing that a snapshot stands for already, and finds the rest after a crash', async () => {
@@ -235,7 +235,7 @@ describe('a journal on a disk that is small', () => {
     expect(bytes).toBeLessThan(45 * 2 ** 17 * 1.1);
     disk.crash(() => false);
     const { groups } = await openJournal(disk, SMALL);
-    expect(logText(groups.get(asGroupId(1))!.log)).toEqual(logText(writer.log));
+    expect(logText(groups.get(asRaftGroupId(1))!.log)).toEqual(logText(writer.log));
     expect(failed).toEqual([]);
   });
 });

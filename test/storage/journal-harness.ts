@@ -3,12 +3,12 @@ import { BellwetherError } from '../../src/errors/bellwether-error.js';
 import type { Snapshot } from '../../src/raft/log.js';
 import { encodeMembership, type Membership } from '../../src/raft/membership.js';
 import {
-  asGroupId,
+  asRaftGroupId,
   asLogIndex,
   asTerm,
   type Entry,
   ENTRY_KIND,
-  type GroupId,
+  type RaftGroupId,
   type HardState,
 } from '../../src/raft/types.js';
 import type { GroupLog } from '../../src/storage/raft-log/group-log.js';
@@ -74,12 +74,12 @@ export function hardState(term: number, votedFor?: string, commit = 0): HardStat
 
 /** Writes of one group, as the scheduler does them: to the log first, then to the journal. */
 export class GroupWriter {
-  readonly group: GroupId;
+  readonly group: RaftGroupId;
   readonly log: GroupLog;
   readonly #journal: Journal;
 
   constructor(journal: Journal, group: number, recovered?: RecoveredGroup) {
-    this.group = asGroupId(group);
+    this.group = asRaftGroupId(group);
     this.#journal = journal;
     this.log = recovered?.log ?? journal.createGroupLog(this.group);
   }

@@ -1,14 +1,14 @@
 /** A group of five entries, what a restart makes of it, and frames planted behind it. */
 import { crc32 } from 'node:zlib';
 
-import { asGroupId } from '../../src/raft/types.js';
+import { asRaftGroupId } from '../../src/raft/types.js';
 import { frameSeed } from '../../src/storage/format/frame-seeds.js';
 import { FILE_HEADER_BYTES } from '../../src/storage/format/journal-file.js';
 import { encodeFrameHeader, frameBytes } from '../../src/storage/format/journal-frame.js';
 import { FaultyDisk, settle } from './faulty-file-system.js';
 import { entry, GroupWriter, INCARNATION, membershipEntry, openJournal } from './journal-harness.js';
 
-export const GROUP = asGroupId(1);
+export const GROUP = asRaftGroupId(1);
 
 /** Term 2; entries 1 and 2 of term 1, a membership of n1 and n2 at 3, entries 4 and 5 of term 2. */
 export async function fiveEntries(cacheBytes = 1_000_000) {

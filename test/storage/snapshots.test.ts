@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { asGroupId, asLogIndex } from '../../src/raft/types.js';
+import { asRaftGroupId, asLogIndex } from '../../src/raft/types.js';
 import { GroupLog } from '../../src/storage/raft-log/group-log.js';
 import { PayloadCache } from '../../src/storage/raft-log/payload-cache.js';
 import { FaultyDisk, settle } from './faulty-file-system.js';
@@ -97,7 +97,7 @@ describe('a snapshot at an entry of the log', () => {
     expect(logText(writer.log)).toEqual(['2/1/1:e2']);
     disk.kill();
     const { groups } = await openJournal(disk);
-    expect(groups.get(asGroupId(2))?.log.snapshot?.index).toBe(1);
+    expect(groups.get(asRaftGroupId(2))?.log.snapshot?.index).toBe(1);
   });
 });
 

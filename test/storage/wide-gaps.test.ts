@@ -2,7 +2,7 @@
 import { crc32 } from 'node:zlib';
 import { expect, it, vi } from 'vitest';
 import { asLogIndex, type Entry } from '../../src/raft/types.js';
-import { SAMPLE_BYTES } from '../../src/storage/format/segment.js';
+import { INDEX_ENTRY_BYTES } from '../../src/storage/format/segment.js';
 import { FaultyDisk, settle } from './faulty-file-system.js';
 import { entry, GroupWriter, openJournal } from './journal-harness.js';
 
@@ -27,8 +27,8 @@ async function shared() {
     onDurable: () => undefined,
     onFailed: () => undefined,
     mayKeepFiles: () => true,
-    mend: async (_, { segment }) => {
-      await log.repair?.samples(segment, segment.first);
+    repairSegment: async (_, { segment }) => {
+      await log.repair?.indexEntries(segment, segment.first);
     },
   });
   for (let at = 0; at < ENTRIES.length; at += 2) {
@@ -74,6 +74,6 @@ it.each([
   const { disk, fileSystem, read } = await shared();
   const path = disk.paths().find((each) => /segments\/1\/.*index$/.test(each));
   const index = await fileSystem.open(path!, { create: false });
-  await index.write([Buffer.alloc(4)], nth * SAMPLE_BYTES + 6);
+  await index.write([Buffer.alloc(4)], nth * INDEX_ENTRY_BYTES + 6);
   expect(sums(await read(1, 10_000_000))).toEqual(sums(ENTRIES.slice(0, 20)));
 });

@@ -109,9 +109,9 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   // Reads the files of the page, which ship with the package.
   'src/console/page.ts': ['node:fs'],
   // Reads the flags of the command.
-  'sim/main.ts': ['node:util'],
+  'sim/runner/main.ts': ['node:util'],
   // Many seeds at once; what runs inside a simulated cluster sees no thread.
-  'sim/pool.ts': ['node:worker_threads'],
+  'sim/runner/pool.ts': ['node:worker_threads'],
   // Clients and brokers both open compressed batches.
   'src/wire/codecs.ts': ['node:timers/promises', 'node:util', 'node:zlib'],
   // Two of its packages have no types, and are loaded by `require`.

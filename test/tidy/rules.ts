@@ -9,7 +9,7 @@ export const FILE_LINES_MAX = 500;
 /** State machines are exempt from `FILE_LINES_MAX`, because their transitions are easier to review in one file. */
 const STATE_MACHINES = [
   'src/cluster/cluster-state.ts',
-  'src/groups/consumer-group.ts',
+  'src/groups/classic-group.ts',
   'src/log/partition-log.ts',
   'src/raft/raft.ts',
 ];

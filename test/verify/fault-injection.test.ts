@@ -1,15 +1,15 @@
 /** Faults come in turns, one at a time, and each is ended, also when the injection is. */
 import { describe, expect, it } from 'vitest';
-import { type Breakable, FAULTS, injectFaults } from '../../src/verify/fault-injection.js';
+import { type FaultTarget, FAULTS, injectFaults } from '../../src/verify/fault-injection.js';
 
 /** Writes down what is done to it. */
-function notebook(): { readonly cluster: Breakable; readonly notes: string[] } {
+function notebook(): { readonly cluster: FaultTarget; readonly notes: string[] } {
   const notes: string[] = [];
-  const cluster: Breakable = {
+  const cluster: FaultTarget = {
     brokers: ['n1', 'n2', 'n3'],
-    begin: async (fault, broker) => void notes.push(`begin ${fault} ${broker}`),
-    end: async (fault, broker) => void notes.push(`end ${fault} ${broker}`),
-    whole: async () => {
+    inject: async (fault, broker) => void notes.push(`begin ${fault} ${broker}`),
+    heal: async (fault, broker) => void notes.push(`end ${fault} ${broker}`),
+    waitForRecovery: async () => {
       notes.push('whole');
       return true;
     },

@@ -1,7 +1,7 @@
 /** The small parts of verify: values in records, the pace of writers, and how long nobody got an answer. */
 import { describe, expect, it } from 'vitest';
-import { Outages } from '../../src/verify/outages.js';
-import { Pace } from '../../src/verify/pace.js';
+import { OutageTracker } from '../../src/verify/outage-tracker.js';
+import { RateLimiter } from '../../src/verify/rate-limiter.js';
 import { decodeValue, encodeValue, FOREIGN_VALUE } from '../../src/verify/recorder.js';
 
 describe('values in records', () => {
@@ -21,7 +21,7 @@ describe('values in records', () => {
 
 describe('Pace', () => {
   it('spreads records evenly, and does not make good for a long outage', () => {
-    const pace = new Pace(100, 1_000);
+    const pace = new RateLimiter(100, 1_000);
     expect(pace.waitMs(1_000, 5)).toBe(0);
     expect(pace.waitMs(1_000, 5)).toBe(50);
     expect(pace.waitMs(1_100, 1)).toBe(0);
@@ -34,30 +34,30 @@ describe('Pace', () => {
 
 describe('Outages', () => {
   it('last from the first write that asked in vain to the next acknowledgement', () => {
-    const outages = new Outages();
-    outages.asked(100);
-    outages.ended(110, true);
+    const outages = new OutageTracker();
+    outages.writeStarted(100);
+    outages.writeEnded(110, true);
     // Nobody asks: no outage.
-    outages.asked(1_000);
-    outages.ended(1_200, false);
-    outages.asked(1_250);
-    outages.ended(1_300, true);
+    outages.writeStarted(1_000);
+    outages.writeEnded(1_200, false);
+    outages.writeStarted(1_250);
+    outages.writeEnded(1_300, true);
     expect(outages.longestMs(9_000)).toBe(300);
   });
 
   it('end for whoever still waits when another writer gets an answer', () => {
-    const outages = new Outages();
-    outages.asked(0);
-    outages.asked(90);
-    outages.ended(100, true);
-    outages.ended(150, true);
+    const outages = new OutageTracker();
+    outages.writeStarted(0);
+    outages.writeStarted(90);
+    outages.writeEnded(100, true);
+    outages.writeEnded(150, true);
     expect(outages.longestMs(200)).toBe(100);
   });
 
   it('count while they go on', () => {
-    const outages = new Outages();
-    outages.asked(0);
-    outages.ended(50, false);
+    const outages = new OutageTracker();
+    outages.writeStarted(0);
+    outages.writeEnded(50, false);
     expect(outages.longestMs(400)).toBe(400);
   });
 });

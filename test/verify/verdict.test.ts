@@ -4,7 +4,7 @@ import { ANOMALY_KINDS, type AnomalyKind } from '../../src/history/anomaly.js';
 import type { ReadRecord, SendOutcome } from '../../src/history/types.js';
 import type { PartitionHistory } from '../../src/verify/partition-history.js';
 import { Recorder } from '../../src/verify/recorder.js';
-import { judge, type Verdict } from '../../src/verify/verdict.js';
+import { buildVerdict, type Verdict } from '../../src/verify/verdict.js';
 
 const AT = { invokedAtMs: 0, completedAtMs: 1 };
 const WRITER = 0;
@@ -97,7 +97,7 @@ function verdictOn(plant: (history: PartitionHistory) => void): Verdict {
   }
   // In the last partition, so that a judge who looks at the first one only is caught.
   plant(recorder.partitions[1]!.history);
-  return judge(recorder, CIRCUMSTANCES);
+  return buildVerdict(recorder, CIRCUMSTANCES);
 }
 
 describe('judge', () => {
@@ -116,6 +116,6 @@ describe('judge', () => {
 
   it('is not satisfied where a partition could not be read to its end', () => {
     const recorder = new Recorder('t', 1, 16);
-    expect(judge(recorder, { ...CIRCUMSTANCES, unreadable: ['t/0'] }).ok).toBe(false);
+    expect(buildVerdict(recorder, { ...CIRCUMSTANCES, unreadable: ['t/0'] }).ok).toBe(false);
   });
 });

@@ -1,14 +1,14 @@
 /** A broker's configuration and the adapters (clock, journal, transport) that it depends on. */
 
-import type { SnapshotSpacing } from '../../cluster/cluster-log.js';
+import type { SnapshotPolicy } from '../../cluster/cluster-log.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { BrokerMetrics } from '../../metrics/broker-metrics.js';
 import type { RaftTuning } from '../../raft/config.js';
-import type { BrokerId, GroupId } from '../../raft/types.js';
+import type { BrokerId, RaftGroupId } from '../../raft/types.js';
 import type { RecoveredGroup } from '../../storage/journal/journal-replay.js';
 import type { Journal } from '../../storage/journal/journal.js';
 import type { Clock } from './clock.js';
-import type { OutsideAddresses, PeerTransport } from './peer-port.js';
+import type { ExternalAddresses, PeerTransport } from './peer-port.js';
 import type { Raft } from '../../raft/raft.js';
 
 export interface BrokerOptions extends FeatureLevelOptions {
@@ -37,7 +37,7 @@ export interface BrokerOptions extends FeatureLevelOptions {
    * Advertised addresses for clients outside the brokers' network. Undefined if the broker has no external
    * listener.
    */
-  readonly outside?: OutsideAddresses | undefined;
+  readonly outside?: ExternalAddresses | undefined;
   /** Partition count for topics that are created without one. Defaults to 1. */
   readonly defaultPartitions?: number | undefined;
   readonly rack: string;
@@ -49,7 +49,7 @@ export interface BrokerOptions extends FeatureLevelOptions {
   /** Interval between retention checks of all partitions. Defaults to 60 s. */
   readonly retentionCheckMs?: number | undefined;
   /** Interval between the starts of consecutive scrubs of all segments. Defaults to one day. */
-  readonly scrubPauseMs?: number | undefined;
+  readonly scrubIntervalMs?: number | undefined;
   /** Disk space that is reserved and cannot be used for records. Defaults to 256 MiB. */
   readonly diskReserveBytes?: number | undefined;
   /** Returns the current warnings for the operator. By default there are none. */
@@ -58,7 +58,7 @@ export interface BrokerOptions extends FeatureLevelOptions {
    * Returns the earliest expiry time of the broker's certificates, in milliseconds since the Unix epoch, or
    * undefined without TLS.
    */
-  readonly certificatesEndMs?: (() => number | undefined) | undefined;
+  readonly certificateExpiryMs?: (() => number | undefined) | undefined;
 }
 
 /**
@@ -75,7 +75,7 @@ export type Compress = (
   records: Uint8Array,
 ) => Promise<{ readonly records: Uint8Array; readonly compression: number }>;
 
-export interface BrokerParts {
+export interface BrokerDependencies {
   readonly clock: Clock;
   readonly journal: Journal;
   /**
@@ -83,7 +83,7 @@ export interface BrokerParts {
    * fails.
    */
   readonly freeBytes?: (() => Promise<number>) | undefined;
-  readonly recovered: ReadonlyMap<GroupId, RecoveredGroup>;
+  readonly recovered: ReadonlyMap<RaftGroupId, RecoveredGroup>;
   readonly transport: PeerTransport;
   /** Decompressor for record batches. If omitted, the broker cannot inspect compressed records. */
   readonly decompress?: Decompress | undefined;
@@ -98,7 +98,7 @@ export interface BrokerParts {
    */
   readonly log: (
     message: string,
-    facts?: Readonly<Record<string, unknown>>,
+    fields?: Readonly<Record<string, unknown>>,
     level?: 'debug' | 'info' | 'warn',
   ) => void;
   /** Metrics that the broker updates. Defaults to a new instance. */
@@ -108,7 +108,7 @@ export interface BrokerParts {
   /** Called when the broker's readiness changes (see readiness.ts). A broker is initially not ready. */
   readonly onServing?: ((serving: boolean) => void) | undefined;
   /** Snapshot frequency of the metadata group. The default is defined in cluster-log.ts. */
-  readonly snapshotSpacing?: SnapshotSpacing | undefined;
+  readonly snapshotSpacing?: SnapshotPolicy | undefined;
   /** Records the active feature level in the data directory. See `DataDirectory.raiseFormat`. */
   readonly raiseFormat?: ((level: number) => Promise<void>) | undefined;
   /** Factory for the Raft core of each Raft group. Defaults to the production implementation. */

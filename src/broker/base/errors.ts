@@ -4,28 +4,28 @@
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import type { ProducerHeader, SequenceVerdict } from '../../log/producer-state.js';
-import type { ProposeRefusal } from '../../raft/leader.js';
-import type { ReadRefusal } from '../../raft/reads.js';
+import type { ProducerHeader, SequenceCheckResult } from '../../log/producer-state.js';
+import type { ProposeRejection } from '../../raft/leader.js';
+import type { ReadRejection } from '../../raft/reads.js';
 import type { BrokerId } from '../../raft/types.js';
 import { unreachable } from '../../base/invariant.js';
 import type { KnownLeader } from './leader-table.js';
 
 /** The topic and partition that an error message and its metadata refer to. */
-export interface Subject {
+export interface ErrorSubject {
   readonly topic: string;
   readonly partition: number;
 }
 
-function nameOf({ topic, partition }: Subject): string {
+function nameOf({ topic, partition }: ErrorSubject): string {
   return `${topic}/${String(partition)}`;
 }
 
-function metadataOf({ topic, partition }: Subject): Record<string, string> {
+function metadataOf({ topic, partition }: ErrorSubject): Record<string, string> {
   return { topic, partition: String(partition) };
 }
 
-export function unknownPartition(subject: Subject): BellwetherError {
+export function unknownPartition(subject: ErrorSubject): BellwetherError {
   return new BellwetherError('UNKNOWN_TOPIC_OR_PARTITION', `partition ${nameOf(subject)} does not exist`, {
     metadata: metadataOf(subject),
   });
@@ -41,14 +41,18 @@ export function unknownTopic(topic: string): BellwetherError {
  * Creates the error for a stale topic ID. `requestedId` is the ID in the request, and `currentId` is the ID of the
  * topic that now has the name.
  */
-export function unknownTopicId(subject: Subject, asked: string, own: string): BellwetherError {
+export function unknownTopicId(
+  subject: ErrorSubject,
+  requestedId: string,
+  currentId: string,
+): BellwetherError {
   const message = `stale topic ID: topic ${subject.topic} was deleted and recreated`;
   return new BellwetherError('UNKNOWN_TOPIC_ID', message, {
-    metadata: { ...metadataOf(subject), topic_id: asked, current_topic_id: own },
+    metadata: { ...metadataOf(subject), topic_id: requestedId, current_topic_id: currentId },
   });
 }
 
-export function noLeader(subject: Subject): BellwetherError {
+export function noLeader(subject: ErrorSubject): BellwetherError {
   return new BellwetherError('NO_LEADER', `no leader is available for ${nameOf(subject)}`, {
     metadata: metadataOf(subject),
   });
@@ -60,7 +64,7 @@ export function noLeader(subject: Subject): BellwetherError {
  */
 export function notLeader(
   self: string,
-  subject: Subject,
+  subject: ErrorSubject,
   leader: KnownLeader,
   address: string | undefined,
 ): BellwetherError {
@@ -80,15 +84,15 @@ export function notLeader(
  * Converts the reason for a rejected Raft proposal to an error. `notLeaderError` creates the error if this replica
  * is no longer the leader.
  */
-export function refusedProposal(
-  reason: ProposeRefusal,
-  subject: Subject,
-  elsewhere: () => BellwetherError,
+export function proposalRejected(
+  reason: ProposeRejection,
+  subject: ErrorSubject,
+  notLeaderError: () => BellwetherError,
 ): BellwetherError {
   const metadata = metadataOf(subject);
   switch (reason) {
     case 'notLeader':
-      return elsewhere();
+      return notLeaderError();
     case 'transferring':
       return new BellwetherError('NO_LEADER', `a leadership transfer is in progress for ${nameOf(subject)}`, {
         metadata,
@@ -110,10 +114,10 @@ export function refusedProposal(
  * Creates the error for an idempotent producer's batch that has an out-of-order sequence number or a fenced
  * producer epoch.
  */
-export function refusedSequence(
-  verdict: Extract<SequenceVerdict, { readonly kind: 'outOfOrder' | 'fenced' }>,
+export function sequenceRejected(
+  verdict: Extract<SequenceCheckResult, { readonly kind: 'outOfOrder' | 'fenced' }>,
   { producerId, producerEpoch, baseSequence }: ProducerHeader,
-  subject: Subject,
+  subject: ErrorSubject,
 ): BellwetherError {
   const producer = String(producerId);
   const epoch = String(producerEpoch);
@@ -141,14 +145,14 @@ export function refusedSequence(
  * Converts the reason for a rejected linearizable read to an error. `notLeaderError` creates the error if this
  * replica is no longer the leader.
  */
-export function refusedRead(
-  reason: ReadRefusal,
-  subject: Subject,
-  elsewhere: () => BellwetherError,
+export function readRejected(
+  reason: ReadRejection,
+  subject: ErrorSubject,
+  notLeaderError: () => BellwetherError,
 ): BellwetherError {
   switch (reason) {
     case 'notLeader':
-      return elsewhere();
+      return notLeaderError();
     case 'notEnoughReplicas':
       return notEnoughReplicas(subject);
     case 'tooManyReads':
@@ -165,7 +169,7 @@ export function refusedRead(
 }
 
 /** Creates the error for a linearizable read that timed out before a quorum confirmed the leader. */
-export function readTimedOut(subject: Subject, timeoutMs: number): BellwetherError {
+export function readTimedOut(subject: ErrorSubject, timeoutMs: number): BellwetherError {
   const timeout = String(Math.round(timeoutMs));
   return new BellwetherError(
     'REQUEST_TIMEOUT',
@@ -174,7 +178,7 @@ export function readTimedOut(subject: Subject, timeoutMs: number): BellwetherErr
   );
 }
 
-function notEnoughReplicas(subject: Subject): BellwetherError {
+function notEnoughReplicas(subject: ErrorSubject): BellwetherError {
   return new BellwetherError(
     'NOT_ENOUGH_REPLICAS',
     `the leader of ${nameOf(subject)} cannot reach a quorum of replicas`,
@@ -184,7 +188,7 @@ function notEnoughReplicas(subject: Subject): BellwetherError {
 
 /** Creates the error for an offset that is below the log start offset or above `end`. */
 export function offsetOutOfRange(
-  subject: Subject,
+  subject: ErrorSubject,
   log: { readonly logStartOffset: number; readonly logEndOffset: number; readonly highWatermark: number },
   offset: number,
   end: number,
@@ -206,7 +210,7 @@ export function offsetOutOfRange(
 }
 
 /** Creates the error for a partition that has fewer in-sync replicas than its topic's `min_insync_replicas`. */
-export function notEnoughInSync(subject: Subject, inSync: number, needed: number): BellwetherError {
+export function notEnoughInSync(subject: ErrorSubject, inSync: number, needed: number): BellwetherError {
   return new BellwetherError(
     'NOT_ENOUGH_REPLICAS',
     `${nameOf(subject)} has ${String(inSync)} in-sync replicas, but min_insync_replicas is ${String(needed)}`,
@@ -223,17 +227,17 @@ export function notEnoughInSync(subject: Subject, inSync: number, needed: number
 /**
  * Wraps an invariant violation or another unexpected exception in an INTERNAL error that includes its stack trace.
  */
-export function asDefect(cause: unknown): BellwetherError {
+export function asInternalError(cause: unknown): BellwetherError {
   const text = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
   return new BellwetherError('INTERNAL', text, { cause });
 }
 
-export function isStopping(broker: BrokerId): BellwetherError {
+export function shuttingDown(broker: BrokerId): BellwetherError {
   return new BellwetherError('SHUTTING_DOWN', `broker ${broker} is shutting down`, { metadata: { broker } });
 }
 
 /** Creates the error that a failed broker returns for every request. */
-export function hasFailed(broker: BrokerId, { reason }: BellwetherError): BellwetherError {
+export function brokerFailed(broker: BrokerId, { reason }: BellwetherError): BellwetherError {
   const ofDisk = reason === 'STORAGE_FAILED' || reason === 'STORAGE_CORRUPT';
   return new BellwetherError(
     ofDisk ? 'STORAGE_FAILED' : 'SHUTTING_DOWN',
@@ -242,7 +246,7 @@ export function hasFailed(broker: BrokerId, { reason }: BellwetherError): Bellwe
   );
 }
 
-export function tooManyConsumerGroups(subject: Subject): BellwetherError {
+export function tooManyConsumerGroups(subject: ErrorSubject): BellwetherError {
   return new BellwetherError(
     'TOO_MANY_CONSUMER_GROUPS',
     `${nameOf(subject)} already stores offsets for the maximum number of consumer groups`,
@@ -256,11 +260,11 @@ export function tooManyConsumerGroups(subject: Subject): BellwetherError {
  *
  * @throws BellwetherError FEATURE_LEVEL_TOO_LOW
  */
-export function checkFeatureLevel(inForce: number, needed: number, what: string): void {
-  if (inForce >= needed) return;
+export function checkFeatureLevel(activeLevel: number, needed: number, purpose: string): void {
+  if (activeLevel >= needed) return;
   throw new BellwetherError(
     'FEATURE_LEVEL_TOO_LOW',
-    `feature level ${String(needed)} is required ${what}, but the cluster is at level ${String(inForce)}`,
-    { metadata: { feature_level: String(inForce), needed: String(needed) } },
+    `feature level ${String(needed)} is required ${purpose}, but the cluster is at level ${String(activeLevel)}`,
+    { metadata: { feature_level: String(activeLevel), needed: String(needed) } },
   );
 }

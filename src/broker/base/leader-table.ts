@@ -5,7 +5,7 @@
  */
 
 import type { LeadershipReport } from '../../cluster/leadership-change.js';
-import type { BrokerId, GroupId, Term } from '../../raft/types.js';
+import type { BrokerId, RaftGroupId, Term } from '../../raft/types.js';
 import type { Clock } from './clock.js';
 import type { LeaderAnnouncement } from './peer-port.js';
 
@@ -26,7 +26,7 @@ interface PastLeader {
 }
 
 /** The latest announcement for a Raft group, with the group's two most recent leaders. */
-interface Known extends LeaderAnnouncement {
+interface LeaderEntry extends LeaderAnnouncement {
   readonly last: PastLeader | undefined;
   readonly previous: PastLeader | undefined;
 }
@@ -34,12 +34,16 @@ interface Known extends LeaderAnnouncement {
 export class LeaderTable {
   readonly #clock: Clock;
   readonly #isAlive: (broker: BrokerId) => boolean;
-  readonly #onAwaited: ((group: GroupId) => void) | undefined;
-  readonly #known = new Map<GroupId, Known>();
-  readonly #watchers = new Map<GroupId, Set<() => void>>();
+  readonly #onAwaited: ((group: RaftGroupId) => void) | undefined;
+  readonly #known = new Map<RaftGroupId, LeaderEntry>();
+  readonly #watchers = new Map<RaftGroupId, Set<() => void>>();
 
   /** @param onAwaited Called when a watcher is registered for a Raft group that has no leader. */
-  constructor(clock: Clock, isAlive: (broker: BrokerId) => boolean, onAwaited?: (group: GroupId) => void) {
+  constructor(
+    clock: Clock,
+    isAlive: (broker: BrokerId) => boolean,
+    onAwaited?: (group: RaftGroupId) => void,
+  ) {
     this.#onAwaited = onAwaited;
     this.#clock = clock;
     this.#isAlive = isAlive;
@@ -59,26 +63,26 @@ export class LeaderTable {
       previous: follows ? last : known?.previous,
       ...announcement,
     });
-    this.look(announcement.group);
+    this.notifyWatchers(announcement.group);
   }
 
-  forget(group: GroupId): void {
+  forget(group: RaftGroupId): void {
     this.#known.delete(group);
   }
 
   /** Removes the entries of all Raft groups for which `isGone` returns true. */
-  forgetAll(isGone: (group: GroupId) => boolean): void {
+  forgetAll(isGone: (group: RaftGroupId) => boolean): void {
     for (const group of this.#known.keys()) if (isGone(group)) this.forget(group);
   }
 
   /** Returns the broker ID of the group's leader, or undefined if the leader is unknown or unreachable. */
-  leaderIdOf(group: GroupId): BrokerId | undefined {
+  leaderIdOf(group: RaftGroupId): BrokerId | undefined {
     const leader = this.#known.get(group)?.leader;
     return leader !== undefined && this.#isAlive(leader) ? leader : undefined;
   }
 
   /** Returns the group's leader, or undefined if the leader is unknown or unreachable. */
-  leaderOf(group: GroupId): KnownLeader | undefined {
+  leaderOf(group: RaftGroupId): KnownLeader | undefined {
     const known = this.#known.get(group);
     if (known?.leader === undefined || !this.#isAlive(known.leader)) return undefined;
     const { leader, term, inSyncReplicas, leaderSinceMs, report } = known;
@@ -89,7 +93,7 @@ export class LeaderTable {
    * Returns the most recently announced leader, even if it has since stepped down, or undefined if none was
    * announced.
    */
-  lastLeaderOf(group: GroupId): PastLeader | undefined {
+  lastLeaderOf(group: RaftGroupId): PastLeader | undefined {
     return this.#known.get(group)?.last;
   }
 
@@ -97,12 +101,12 @@ export class LeaderTable {
    * Returns the leader that preceded the most recent one. Returns undefined if this broker received no earlier
    * announcement, for example after a full cluster restart.
    */
-  previousLeaderOf(group: GroupId): PastLeader | undefined {
+  previousLeaderOf(group: RaftGroupId): PastLeader | undefined {
     return this.#known.get(group)?.previous;
   }
 
   /** Returns the highest term that was announced for the group, or 0 if none was. */
-  newestTerm(group: GroupId): number {
+  newestTerm(group: RaftGroupId): number {
     return this.#known.get(group)?.term ?? 0;
   }
 
@@ -115,7 +119,7 @@ export class LeaderTable {
 
   /** Resolves with the first leader for which `accept` returns true, or with undefined after `timeoutMs`. */
   waitFor(
-    group: GroupId,
+    group: RaftGroupId,
     timeoutMs: number,
     accept: (leader: KnownLeader) => boolean,
   ): Promise<KnownLeader | undefined> {
@@ -125,15 +129,15 @@ export class LeaderTable {
         unwatch();
         resolve(leader);
       };
-      const look = (): void => {
+      const notifyWatchers = (): void => {
         const leader = this.leaderOf(group);
         if (leader !== undefined && accept(leader)) finish(leader);
       };
       const cancel = this.#clock.schedule(timeoutMs, () => {
         finish(undefined);
       });
-      const unwatch = this.watch(group, look);
-      look();
+      const unwatch = this.watch(group, notifyWatchers);
+      notifyWatchers();
     });
   }
 
@@ -141,28 +145,28 @@ export class LeaderTable {
    * Registers a callback that runs whenever the group's leader may have changed. Returns a function that
    * unregisters it.
    */
-  watch(group: GroupId, look: () => void): () => void {
+  watch(group: RaftGroupId, notifyWatchers: () => void): () => void {
     const watchers = this.#watchers.get(group) ?? new Set();
     this.#watchers.set(group, watchers);
-    watchers.add(look);
+    watchers.add(notifyWatchers);
     if (this.leaderIdOf(group) === undefined) this.#onAwaited?.(group);
     return () => {
-      watchers.delete(look);
+      watchers.delete(notifyWatchers);
       if (watchers.size === 0 && this.#watchers.get(group) === watchers) this.#watchers.delete(group);
     };
   }
 
-  isWatched(group: GroupId): boolean {
+  isWatched(group: RaftGroupId): boolean {
     return this.#watchers.has(group);
   }
 
   /** Notifies the watchers of all Raft groups after a peer has become reachable or unreachable. */
   livenessChanged(): void {
-    for (const group of [...this.#watchers.keys()]) this.look(group);
+    for (const group of [...this.#watchers.keys()]) this.notifyWatchers(group);
   }
 
   /** Notifies the watchers of a Raft group so that they re-evaluate their wait conditions. */
-  look(group: GroupId): void {
+  notifyWatchers(group: RaftGroupId): void {
     for (const notify of [...(this.#watchers.get(group) ?? [])]) notify();
   }
 }

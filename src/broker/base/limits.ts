@@ -31,7 +31,7 @@ export const LIMITS = {
    * Throttle (see `ThrottleConfig`) for starting existing Raft groups and for delivering link events, such as a
    * lost leader, to them.
    */
-  groupsPace: { atOnceMax: 256, unsettledMax: 192, lookMs: 5, takeMs: 50 },
+  groupsThrottle: { burstMax: 256, unsettledMax: 192, intervalMs: 5, timeSliceMs: 50 },
   /** Maximum bytes buffered for one peer. Above this limit the link is considered stuck and is closed. */
   peerBufferBytesMax: 67_108_864,
   /** Maximum number of voters and learners accepted in a Raft group membership that a peer reports. */
@@ -51,9 +51,9 @@ export const LIMITS = {
    * Maximum total size of partially received client requests. Above this limit the oldest partial request is
    * aborted.
    */
-  halfSentBytesMax: 134_217_728,
+  partialRequestBytesMax: 134_217_728,
   /** Time without new data after which a partially received request is aborted. */
-  halfSentStallMsMax: 30_000,
+  partialRequestStallMsMax: 30_000,
   /**
    * Memory budget for records, divided evenly among a broker's consume streams. A stream whose portion is smaller
    * than a batch reads one batch at a time.
@@ -79,9 +79,9 @@ export const LIMITS = {
   /** Default interval between retention checks of all partitions. */
   retentionCheckMs: 60_000,
   /** Maximum number of partitions that retention or the log cleaner checks in one event loop iteration. */
-  retentionLooksMax: 256,
+  retentionBatchPartitionsMax: 256,
   /** Delay between consecutive batches of partitions within one retention or log cleaner pass. */
-  retentionTurnMs: 20,
+  retentionBatchDelayMs: 20,
   /** Default time for which all brokers must have supported a feature level before it is activated. */
   featureLevelDelayMs: 600_000,
   /** Backoff before retrying a failed broker registration or another failed controller command. */

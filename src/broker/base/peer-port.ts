@@ -17,7 +17,7 @@ import type {
   BrokerId,
   Entry,
   EntryKind,
-  GroupId,
+  RaftGroupId,
   LogIndex,
   ResignationCause,
   Term,
@@ -25,13 +25,13 @@ import type {
 
 /** A message addressed to one Raft group. */
 export interface InGroup<M> {
-  readonly group: GroupId;
+  readonly group: RaftGroupId;
   readonly message: M;
 }
 
 /** A message in which a Raft group's leader announces that it is the leader or has stepped down. */
 export interface LeaderAnnouncement {
-  readonly group: GroupId;
+  readonly group: RaftGroupId;
   readonly term: Term;
   /** The leader's broker ID. Undefined if the sender has stepped down and does not know its successor. */
   readonly leader: BrokerId | undefined;
@@ -45,7 +45,7 @@ export interface LeaderAnnouncement {
 }
 
 export interface TransferRequest {
-  readonly group: GroupId;
+  readonly group: RaftGroupId;
   readonly term: Term;
   /** Broker to transfer leadership to. If undefined, the leader chooses the best in-sync follower. */
   readonly target: BrokerId | undefined;
@@ -53,7 +53,7 @@ export interface TransferRequest {
 }
 
 export interface SubmitRequest {
-  readonly group: GroupId;
+  readonly group: RaftGroupId;
   readonly kind: EntryKind;
   readonly payload: Uint8Array;
 }
@@ -97,18 +97,18 @@ export interface PeerTransport {
    * Reads committed entries from the peer's log, starting at index `from`. Returns no entries if the peer does not
    * have that index.
    */
-  readEntries(to: BrokerId, group: GroupId, from: LogIndex, timeoutMs: number): Promise<readonly Entry[]>;
-  readCleaning(to: BrokerId, group: GroupId, timeoutMs: number): Promise<ReplicaCleaning>;
+  readEntries(to: BrokerId, group: RaftGroupId, from: LogIndex, timeoutMs: number): Promise<readonly Entry[]>;
+  readCleaning(to: BrokerId, group: RaftGroupId, timeoutMs: number): Promise<CleanerProgress>;
   readOffsets(
     to: BrokerId,
     consumerGroup: string,
-    groups: readonly GroupId[],
+    groups: readonly RaftGroupId[],
     timeoutMs: number,
   ): Promise<readonly (ConsumerGroupOffset | undefined)[]>;
 }
 
 /** Log compaction progress of one replica. */
-export interface ReplicaCleaning {
+export interface CleanerProgress {
   /**
    * Log index up to which the replica is durably compacted, so that no key appears twice up to this index. 0 if
    * nothing is compacted.
@@ -119,7 +119,7 @@ export interface ReplicaCleaning {
 }
 
 /** Reason why a peer rejects a broker with CLUSTER_MISMATCH. It is sent in the error's `refusal` metadata key. */
-export type Refusal =
+export type PeerRejectionReason =
   | 'UNKNOWN'
   | 'REMOVED'
   | 'OTHER_DISK'
@@ -131,7 +131,7 @@ export type Refusal =
  * Advertised addresses for clients outside the brokers' network. An address is empty if the broker has no such
  * listener.
  */
-export interface OutsideAddresses {
+export interface ExternalAddresses {
   /** External address (HOST:PORT) for gRPC clients. */
   readonly address: string;
   /** External address (HOST:PORT) for Kafka clients. */
@@ -154,7 +154,7 @@ export interface PeerIdentity {
   readonly version: string;
   /** Advertised address (HOST:PORT) for Kafka clients. Empty if the broker has no Kafka listener. */
   readonly kafkaAddress: string;
-  readonly outside?: OutsideAddresses | undefined;
+  readonly outside?: ExternalAddresses | undefined;
 }
 
 /** Callbacks through which the transport delivers inbound messages and connection events to the broker. */
@@ -174,7 +174,7 @@ export interface PeerEvents {
    * heartbeats only in that case, so a link that works in only one direction is down on both sides. Otherwise,
    * followers would indefinitely trust a leader that cannot announce that it has stepped down (B26).
    */
-  reaches(peer: BrokerId): boolean;
+  isConnectedTo(peer: BrokerId): boolean;
   /** Called when the replication stream to the peer opens. `dataStreamClosed` is called when it closes. */
   dataStreamOpened(peer: BrokerId): void;
   dataStreamClosed(peer: BrokerId): void;
@@ -185,11 +185,11 @@ export interface PeerEvents {
    * Called when the heartbeat stream has broken and is reconnecting while the peer's port still accepts
    * connections. Either `heartbeatStreamOpened` or `heartbeatStreamClosed` follows.
    */
-  heartbeatStreamRenewing(peer: BrokerId): void;
+  heartbeatStreamReconnecting(peer: BrokerId): void;
   /** Called when the peer acknowledges the heartbeat with the given sequence number. */
   heartbeatConfirmed(peer: BrokerId, sequence: number): void;
   /** Called when the peer rejects this broker, for example because of a cluster ID or incarnation mismatch. */
-  refusedByPeer(peer: BrokerId, error: BellwetherError): void;
+  rejectedByPeer(peer: BrokerId, error: BellwetherError): void;
   appendsReceived(
     from: BrokerId,
     appends: readonly InGroup<Replication>[],
@@ -209,16 +209,16 @@ export interface PeerEvents {
   campaignsOrdered(from: BrokerId, orders: readonly InGroup<TimeoutNow>[]): void;
   transferRequested(request: TransferRequest): void;
   submitRequested(request: SubmitRequest, timeoutMs: number): Promise<SubmitResult>;
-  entriesRequested(group: GroupId, from: LogIndex): Promise<readonly Entry[]>;
+  entriesRequested(group: RaftGroupId, from: LogIndex): Promise<readonly Entry[]>;
   /**
    * Returns the log compaction progress of the local replica.
    *
    * @throws BellwetherError if this broker has no replica of the partition.
    */
-  cleaningRequested(group: GroupId): ReplicaCleaning;
+  cleaningRequested(group: RaftGroupId): CleanerProgress;
   offsetsRequested(
     consumerGroup: string,
-    groups: readonly GroupId[],
+    groups: readonly RaftGroupId[],
     timeoutMs: number,
   ): Promise<readonly (ConsumerGroupOffset | undefined)[]>;
 }

@@ -9,12 +9,12 @@ import type { Clock } from './clock.js';
  * Time after heavy or background load, such as mass partition creation or elections, during which failure detection
  * still uses the extended heartbeat timeout.
  */
-const HEAVY_LATELY_MS = 5_000;
+const RECENT_LOAD_WINDOW_MS = 5_000;
 /**
  * Time after the last `markHeavy` call during which the load counts as heavy and the ready loop batches more input
  * per pass.
  */
-const HEAVY_MS = 200;
+const HEAVY_LOAD_WINDOW_MS = 200;
 
 export class Workload {
   readonly #clock: Clock;
@@ -26,23 +26,23 @@ export class Workload {
   }
 
   /** Records heavy load. Callers invoke it repeatedly while the load lasts. */
-  heavy(): void {
+  markHeavy(): void {
     this.#heavyAtMs = this.#clock.monotonicMs();
-    this.busy();
+    this.markBusy();
   }
 
   /**
    * Records background load, which extends the heartbeat timeout but does not change batching in the ready loop.
    */
-  busy(): void {
+  markBusy(): void {
     this.#busyAtMs = this.#clock.monotonicMs();
   }
 
   get isHeavy(): boolean {
-    return this.#clock.monotonicMs() - this.#heavyAtMs < HEAVY_MS;
+    return this.#clock.monotonicMs() - this.#heavyAtMs < HEAVY_LOAD_WINDOW_MS;
   }
 
   get wasHeavyLately(): boolean {
-    return this.#clock.monotonicMs() - this.#busyAtMs < HEAVY_LATELY_MS;
+    return this.#clock.monotonicMs() - this.#busyAtMs < RECENT_LOAD_WINDOW_MS;
   }
 }

@@ -8,7 +8,7 @@
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { BrokerId } from '../../raft/types.js';
-import type { BrokerOptions, BrokerParts } from '../base/broker-options.js';
+import type { BrokerOptions, BrokerDependencies } from '../base/broker-options.js';
 import type { Clock } from '../base/clock.js';
 import { LIMITS } from '../base/limits.js';
 
@@ -16,22 +16,22 @@ import { LIMITS } from '../base/limits.js';
  * Lower bound of the write backlog limit, regardless of free disk space. The ballast file is large enough to absorb
  * this backlog.
  */
-export const SHORT_DISK_BACKLOG_BYTES = 4_194_304;
+export const WRITE_BACKLOG_BYTES_MIN = 4_194_304;
 /** Interval between free space checks while free space is close to the reserve. */
-export const DISK_SPACE_LOOK_MS = 200;
+export const DISK_SPACE_CHECK_INTERVAL_MS = 200;
 /** Interval between free space checks while free space is ample (see `AMPLE_RESERVE_MULTIPLE`). */
-export const DISK_SPACE_RARE_LOOK_MS = 1_000;
+export const AMPLE_SPACE_CHECK_INTERVAL_MS = 1_000;
 /** Minimum interval between attempts to reclaim the space of deleted data while disk space is low. */
-export const MAKE_ROOM_MS = 5_000;
+export const RECLAIM_SPACE_INTERVAL_MS = 5_000;
 
 /** Free space is ample if it is at least this multiple of the reserve and at least `AMPLE_FREE_BYTES`. */
-const PLENTY_RESERVES = 4;
-const PLENTY_BYTES = 1_073_741_824;
+const AMPLE_RESERVE_MULTIPLE = 4;
+const AMPLE_FREE_BYTES = 1_073_741_824;
 /** A broker's write backlog is limited to the free space above the reserve, divided by this number. */
-const BACKLOG_SHARE = 8;
+const BACKLOG_DIVISOR = 8;
 
 /** The storage operations that disk space monitoring depends on. */
-export interface DiskRoom {
+export interface DiskSpaceSource {
   /** Returns the free space on the data directory's disk. Rejects if it cannot be determined. */
   readonly freeBytes: () => Promise<number>;
   /**
@@ -40,25 +40,25 @@ export interface DiskRoom {
    */
   readonly isFull: () => boolean;
   /** Returns the number of bytes of the ballast file that are not allocated yet. */
-  readonly missingBytes: () => number;
+  readonly ballastMissingBytes: () => number;
   /** Reports the free space to the journal. The argument is undefined if free space is ample. */
-  readonly tight: (freeBytes: number | undefined) => void;
+  readonly reportFreeSpace: (freeBytes: number | undefined) => void;
   /** Deletes obsolete files as soon as possible. */
-  readonly makeRoom: () => void;
+  readonly reclaimSpace: () => void;
   /** Allocates the next part of the ballast file. */
-  readonly stockUp: () => void;
+  readonly growBallast: () => void;
 }
 
 export class DiskSpace {
   readonly #clock: Clock;
-  readonly #room: DiskRoom;
+  readonly #source: DiskSpaceSource;
   readonly #reserveBytes: number;
-  readonly #log: (message: string, facts: Readonly<Record<string, unknown>>) => void;
+  readonly #log: (message: string, fields: Readonly<Record<string, unknown>>) => void;
   #freeBytes = Infinity;
   #firstCheck = Promise.resolve();
-  #isShort = false;
-  #whileShort: (() => void) | undefined;
-  #roomMadeMs = -Infinity;
+  #isLow = false;
+  #onLowSpace: (() => void) | undefined;
+  #lastReclaimMs = -Infinity;
   #cancel: (() => void) | undefined;
 
   /**
@@ -66,19 +66,19 @@ export class DiskSpace {
    */
   constructor(
     clock: Clock,
-    room: DiskRoom,
+    source: DiskSpaceSource,
     reserveBytes: number,
-    log: (message: string, facts: Readonly<Record<string, unknown>>) => void,
+    log: (message: string, fields: Readonly<Record<string, unknown>>) => void,
   ) {
     this.#clock = clock;
-    this.#room = room;
+    this.#source = source;
     this.#reserveBytes = reserveBytes;
     this.#log = log;
   }
 
   start(): void {
     this.#cancel = () => undefined;
-    this.#firstCheck = this.#look();
+    this.#firstCheck = this.#poll();
   }
 
   /** Resolves when the free space has been measured for the first time. */
@@ -86,8 +86,8 @@ export class DiskSpace {
     return this.#firstCheck;
   }
 
-  #lookIn(pauseMs: number): void {
-    this.#cancel = this.#clock.schedule(pauseMs, () => void this.#look());
+  #scheduleCheck(pauseMs: number): void {
+    this.#cancel = this.#clock.schedule(pauseMs, () => void this.#poll());
   }
 
   stop(): void {
@@ -101,13 +101,13 @@ export class DiskSpace {
   }
 
   /** Whether disk space is so low that records are rejected. */
-  get isShort(): boolean {
-    return this.#isShort || this.#room.isFull();
+  get isLow(): boolean {
+    return this.#isLow || this.#source.isFull();
   }
 
   /** Sets the callback that runs after each check that finds disk space low. */
-  whileShort(act: () => void): void {
-    this.#whileShort = act;
+  onLowSpace(act: () => void): void {
+    this.#onLowSpace = act;
   }
 
   /**
@@ -116,8 +116,8 @@ export class DiskSpace {
    * @throws BellwetherError DISK_FULL
    */
   check(broker: BrokerId): void {
-    if (!this.isShort) return;
-    const [free, reserve] = [String(this.#freeBytes), String(this.keptBytes)];
+    if (!this.isLow) return;
+    const [free, reserve] = [String(this.#freeBytes), String(this.requiredFreeBytes)];
     throw new BellwetherError(
       'DISK_FULL',
       `the disk of broker ${broker} is full: ${free} bytes are free and ${reserve} bytes are reserved`,
@@ -131,60 +131,60 @@ export class DiskSpace {
    * if several brokers share the disk.
    */
   backlogMax(bytesMax: number): number {
-    const share = (this.#freeBytes - this.keptBytes) / BACKLOG_SHARE;
-    return Math.min(bytesMax, Math.max(SHORT_DISK_BACKLOG_BYTES, share));
+    const allowedBytes = (this.#freeBytes - this.requiredFreeBytes) / BACKLOG_DIVISOR;
+    return Math.min(bytesMax, Math.max(WRITE_BACKLOG_BYTES_MIN, allowedBytes));
   }
 
   /** Free space required to accept records: the reserve plus the unallocated part of the ballast file. */
-  get keptBytes(): number {
-    return this.#reserveBytes + this.#room.missingBytes();
+  get requiredFreeBytes(): number {
+    return this.#reserveBytes + this.#source.ballastMissingBytes();
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     // If free space cannot be determined, a full disk is detected when a write fails.
-    this.#freeBytes = await this.#room.freeBytes().catch(() => Infinity);
+    this.#freeBytes = await this.#source.freeBytes().catch(() => Infinity);
     if (this.#cancel === undefined) return;
-    const wantedBytes = this.keptBytes + (this.#isShort ? this.#reserveBytes / 4 : 0);
-    const isShort = this.#room.isFull() || this.#freeBytes < wantedBytes;
-    if (isShort !== this.#isShort) {
-      const message = isShort
+    const wantedBytes = this.requiredFreeBytes + (this.#isLow ? this.#reserveBytes / 4 : 0);
+    const isLow = this.#source.isFull() || this.#freeBytes < wantedBytes;
+    if (isLow !== this.#isLow) {
+      const message = isLow
         ? 'the disk is full: rejecting produce requests'
         : 'disk space is available again';
-      this.#log(message, { freeBytes: this.#freeBytes, reserveBytes: this.keptBytes });
+      this.#log(message, { freeBytes: this.#freeBytes, reserveBytes: this.requiredFreeBytes });
     }
-    const isPlenty =
-      !isShort && this.#freeBytes >= Math.max(PLENTY_RESERVES * this.#reserveBytes, PLENTY_BYTES);
-    this.#room.tight(isPlenty ? undefined : this.#freeBytes);
-    this.#isShort = isShort;
+    const isAmple =
+      !isLow && this.#freeBytes >= Math.max(AMPLE_RESERVE_MULTIPLE * this.#reserveBytes, AMPLE_FREE_BYTES);
+    this.#source.reportFreeSpace(isAmple ? undefined : this.#freeBytes);
+    this.#isLow = isLow;
     const nowMs = this.#clock.monotonicMs();
-    if (isShort && nowMs - this.#roomMadeMs >= MAKE_ROOM_MS) {
-      this.#roomMadeMs = nowMs;
-      this.#room.makeRoom();
+    if (isLow && nowMs - this.#lastReclaimMs >= RECLAIM_SPACE_INTERVAL_MS) {
+      this.#lastReclaimMs = nowMs;
+      this.#source.reclaimSpace();
     }
-    if (isShort) this.#whileShort?.();
-    else this.#room.stockUp();
-    this.#lookIn(isPlenty ? DISK_SPACE_RARE_LOOK_MS : DISK_SPACE_LOOK_MS);
+    if (isLow) this.#onLowSpace?.();
+    else this.#source.growBallast();
+    this.#scheduleCheck(isAmple ? AMPLE_SPACE_CHECK_INTERVAL_MS : DISK_SPACE_CHECK_INTERVAL_MS);
   }
 }
 
-export function diskSpaceOf({ diskReserveBytes }: BrokerOptions, parts: BrokerParts): DiskSpace {
+export function diskSpaceOf({ diskReserveBytes }: BrokerOptions, parts: BrokerDependencies): DiskSpace {
   const { clock, journal, log, freeBytes = () => Promise.resolve(Infinity) } = parts;
-  const room: DiskRoom = {
+  const source: DiskSpaceSource = {
     freeBytes,
     isFull: () => journal.isFull,
-    missingBytes: () => journal.ballastMissing,
-    tight: (freeBytes: number | undefined) => {
-      journal.tight(freeBytes);
+    ballastMissingBytes: () => journal.ballastMissing,
+    reportFreeSpace: (freeBytes: number | undefined) => {
+      journal.reportFreeSpace(freeBytes);
     },
-    makeRoom: () => {
-      journal.makeRoom();
+    reclaimSpace: () => {
+      journal.reclaimSpace();
     },
-    stockUp: () => {
-      journal.stockUp();
+    growBallast: () => {
+      journal.growBallast();
     },
   };
   const reserveBytes = diskReserveBytes ?? LIMITS.diskReserveBytes;
-  return new DiskSpace(clock, room, reserveBytes, (message, facts) => {
-    log(message, facts, 'warn');
+  return new DiskSpace(clock, source, reserveBytes, (message, fields) => {
+    log(message, fields, 'warn');
   });
 }

@@ -44,7 +44,7 @@ export const UNREADY_REASONS = [
 export type UnreadyReason = (typeof UNREADY_REASONS)[number];
 
 /** Reason why a broker takes one replica offline while its other replicas keep running. */
-export type LeavingReason = Extract<UnreadyReason, 'OLD_RELEASE' | 'DIVERGED'>;
+export type OfflineReason = Extract<UnreadyReason, 'OLD_RELEASE' | 'DIVERGED'>;
 
 export interface UnreadyCause {
   readonly reason: UnreadyReason;
@@ -52,14 +52,14 @@ export interface UnreadyCause {
 }
 
 /** The subset of `Broker` that readiness checks depend on. */
-export interface CheckedBroker {
+export interface ReadinessBroker {
   readonly id: BrokerId;
   readonly options: Pick<BrokerOptions, 'incarnation'>;
   readonly clock: Clock;
   readonly table: LeaderTable;
   readonly disk: {
     readonly isSlow: boolean;
-    readonly space: { readonly isShort: boolean };
+    readonly space: { readonly isLow: boolean };
     beat(lagMs: number): void;
   };
   readonly cluster: {
@@ -71,13 +71,13 @@ export interface CheckedBroker {
 }
 
 export class Readiness {
-  readonly #broker: CheckedBroker;
+  readonly #broker: ReadinessBroker;
   readonly #onChange: (serving: boolean) => void;
   #serving = false;
   #draining = false;
   #failure: BellwetherError | undefined;
   /** Message for the first replica that was taken offline for each reason. */
-  readonly #left = new Map<LeavingReason, string>();
+  readonly #offlineReplicas = new Map<OfflineReason, string>();
   /**
    * Time since which no controller has been known, or undefined if one is known. The initial value makes a starting
    * broker not ready immediately.
@@ -87,32 +87,32 @@ export class Readiness {
   #diskSlowAtMs = -Infinity;
 
   /** @param onChange Called whenever readiness changes. The initial state is not ready. */
-  constructor(broker: CheckedBroker, onChange: ((serving: boolean) => void) | undefined) {
+  constructor(broker: ReadinessBroker, onChange: ((serving: boolean) => void) | undefined) {
     this.#broker = broker;
     this.#onChange = onChange ?? (() => undefined);
   }
 
   /** The reasons why the broker cannot take part in commits. Empty if the broker is ready. */
   get causes(): readonly UnreadyCause[] {
-    this.look();
+    this.update();
     return this.#causes();
   }
 
   /** Marks the broker as draining or stopped. This cannot be undone. */
   draining(): void {
     this.#draining = true;
-    this.look();
+    this.update();
   }
 
   failed(error: BellwetherError): void {
     this.#failure = error;
-    this.look();
+    this.update();
   }
 
   /** Records that one of the broker's replicas was taken offline. */
-  leftGroup(reason: LeavingReason, text: string): void {
-    if (!this.#left.has(reason)) this.#left.set(reason, text);
-    this.look();
+  replicaWentOffline(reason: OfflineReason, text: string): void {
+    if (!this.#offlineReplicas.has(reason)) this.#offlineReplicas.set(reason, text);
+    this.update();
   }
 
   /**
@@ -122,16 +122,16 @@ export class Readiness {
    */
   beat(lagMs: number): void {
     this.#broker.disk.beat(lagMs);
-    this.look();
+    this.update();
   }
 
   /** Re-evaluates readiness and calls `onChange` if it has changed. */
-  look(): void {
+  update(): void {
     const { table, disk, clock } = this.#broker;
     const nowMs = clock.monotonicMs();
     const hasController = table.leaderOf(CLUSTER_GROUP) !== undefined;
     this.#noControllerSinceMs = hasController ? undefined : (this.#noControllerSinceMs ?? nowMs);
-    this.#noQuorumSinceMs = this.#hearsQuorum() ? undefined : (this.#noQuorumSinceMs ?? nowMs);
+    this.#noQuorumSinceMs = this.#canReachQuorum() ? undefined : (this.#noQuorumSinceMs ?? nowMs);
     if (disk.isSlow) this.#diskSlowAtMs = nowMs;
     const serving = this.#causes().length === 0;
     if (serving === this.#serving) return;
@@ -139,13 +139,13 @@ export class Readiness {
     this.#onChange(serving);
   }
 
-  get #heard(): readonly BrokerId[] {
+  get #reachableVoters(): readonly BrokerId[] {
     return (this.#broker.cluster.voters ?? []).filter((id) => this.#broker.isAlive(id));
   }
 
-  #hearsQuorum(): boolean {
+  #canReachQuorum(): boolean {
     const { voters = [] } = this.#broker.cluster;
-    return voters.length > 0 && this.#heard.length >= quorumSize(voters.length);
+    return voters.length > 0 && this.#reachableVoters.length >= quorumSize(voters.length);
   }
 
   #causes(): readonly UnreadyCause[] {
@@ -157,17 +157,17 @@ export class Readiness {
       causes.push({ reason, message });
     };
     if (this.#failure !== undefined) add('FAILED', `the broker has failed: ${this.#failure.message}`);
-    for (const [reason, text] of this.#left) add(reason, text);
+    for (const [reason, text] of this.#offlineReplicas) add(reason, text);
     if (this.#draining) add('DRAINING', 'the broker is shutting down');
-    const strange = this.#unregistered();
-    if (strange !== undefined) add('NOT_REGISTERED', strange);
+    const registrationProblem = this.#unregistered();
+    if (registrationProblem !== undefined) add('NOT_REGISTERED', registrationProblem);
     if (lasts(this.#noControllerSinceMs)) add('NO_CONTROLLER', 'the cluster has no active controller');
     if (lasts(this.#noQuorumSinceMs)) {
       const { voters = [] } = this.#broker.cluster;
-      const heard = `${String(this.#heard.length)} of ${String(voters.length)}`;
-      add('NO_QUORUM', `the broker can reach only ${heard} brokers, including itself`);
+      const reachable = `${String(this.#reachableVoters.length)} of ${String(voters.length)}`;
+      add('NO_QUORUM', `the broker can reach only ${reachable} brokers, including itself`);
     }
-    if (this.#broker.disk.space.isShort) {
+    if (this.#broker.disk.space.isLow) {
       add('DISK_FULL', 'free disk space is below the reserve, so the broker rejects writes');
     }
     if (nowMs - this.#diskSlowAtMs < DISK_READY_AFTER_MS) {

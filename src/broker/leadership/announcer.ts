@@ -4,13 +4,13 @@
  */
 
 import type { LeadershipReport } from '../../cluster/leadership-change.js';
-import type { BrokerId, GroupId, ResignationCause, Term } from '../../raft/types.js';
+import type { BrokerId, RaftGroupId, ResignationCause, Term } from '../../raft/types.js';
 import type { Clock } from '../base/clock.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
 import { InSyncReplicas } from '../multiraft/in-sync.js';
 import type { LeaderAnnouncement } from '../base/peer-port.js';
 
-interface Led {
+interface LedGroup {
   readonly term: Term;
   readonly leaderSinceMs: number;
   readonly replicas: InSyncReplicas;
@@ -29,9 +29,9 @@ export class Announcer {
   readonly #self: BrokerId;
   readonly #clock: Clock;
   readonly #events: AnnouncerEvents;
-  readonly #led = new Map<GroupId, Led>();
+  readonly #led = new Map<RaftGroupId, LedGroup>();
   /** Terms of the Raft groups in which this broker is the leader but has not yet committed an entry. */
-  readonly #fresh = new Map<GroupId, Term>();
+  readonly #uncommittedTerms = new Map<RaftGroupId, Term>();
 
   constructor(self: BrokerId, clock: Clock, events: AnnouncerEvents) {
     this.#self = self;
@@ -53,7 +53,7 @@ export class Announcer {
       const resigned = resignedIn(raft, led.term);
       this.#events.announce({ ...led.announcement, leader: undefined, inSyncReplicas: [], resigned });
     }
-    this.#watchFresh(id, raft);
+    this.#trackUncommittedLeader(id, raft);
     if (raft.leadsWithCommit) this.#announceLeadership(group);
   }
 
@@ -62,8 +62,8 @@ export class Announcer {
    * removed from the group steps down on its first commit. Without this announcement, followers whose link is up
    * would trust that leader indefinitely (L1).
    */
-  #watchFresh(id: GroupId, raft: RaftGroup['raft']): void {
-    const term = this.#fresh.get(id);
+  #trackUncommittedLeader(id: RaftGroupId, raft: RaftGroup['raft']): void {
+    const term = this.#uncommittedTerms.get(id);
     if (term !== undefined && (raft.role !== 'leader' || raft.term !== term)) {
       const resigned = resignedIn(raft, term);
       this.#events.announce({
@@ -75,13 +75,13 @@ export class Announcer {
         resigned,
       });
     }
-    if (raft.role === 'leader' && !raft.leadsWithCommit) this.#fresh.set(id, raft.term);
-    else this.#fresh.delete(id);
+    if (raft.role === 'leader' && !raft.leadsWithCommit) this.#uncommittedTerms.set(id, raft.term);
+    else this.#uncommittedTerms.delete(id);
   }
 
-  forget(group: GroupId): void {
+  forget(group: RaftGroupId): void {
     this.#led.delete(group);
-    this.#fresh.delete(group);
+    this.#uncommittedTerms.delete(group);
   }
 
   #announceLeadership(group: RaftGroup): void {

@@ -11,19 +11,19 @@
  */
 
 import { preferredLeader } from '../../cluster/preferred.js';
-import type { BrokerId, GroupId, Term } from '../../raft/types.js';
-import { DiskHandOver, type HandingOverBroker } from './disk-hand-over.js';
+import type { BrokerId, RaftGroupId, Term } from '../../raft/types.js';
+import { DiskFullTransfers, type TransferringBroker } from './disk-full-transfers.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
-import { isFitToLead } from '../multiraft/in-sync.js';
+import { isEligibleLeader } from '../multiraft/in-sync.js';
 import { LIMITS } from '../base/limits.js';
 import type { LeaderBalance } from '../base/broker-options.js';
 
 /** Default delay before leadership moves back to a preferred leader that has reconnected or stepped down. */
 const BALANCE_COOL_DOWN_MS = 60_000;
 /** Maximum number of concurrent leader balancing transfers per broker. */
-export const BALANCE_MOVES_IN_FLIGHT_MAX = 8;
+export const BALANCE_TRANSFERS_IN_FLIGHT_MAX = 8;
 /** Maximum number of leader balancing transfers that a broker starts per second. */
-export const BALANCE_MOVES_PER_SECOND_MAX = 40;
+export const BALANCE_TRANSFERS_PER_SECOND_MAX = 40;
 /** Minimum interval between leader balancing rounds. */
 export const BALANCE_ROUND_MS = 100;
 /** Initial backoff before retrying a transfer to the preferred leader. It doubles after each failed transfer. */
@@ -32,7 +32,7 @@ export const BALANCE_RETRY_MS = 1_000;
 const BALANCE_RETRY_MS_MAX = 60_000;
 
 /** Balancing state of a Raft group that this broker leads. */
-interface Led {
+interface LedGroup {
   readonly host: RaftGroup;
   readonly term: Term;
   readonly sinceMs: number;
@@ -45,29 +45,31 @@ interface Led {
   moving: boolean;
 }
 
-const MOVES_PER_ROUND = Math.floor((BALANCE_MOVES_PER_SECOND_MAX * BALANCE_ROUND_MS) / 1_000);
+const TRANSFERS_PER_ROUND = Math.floor((BALANCE_TRANSFERS_PER_SECOND_MAX * BALANCE_ROUND_MS) / 1_000);
 
 export class Balancer {
-  readonly #broker: HandingOverBroker;
+  readonly #broker: TransferringBroker;
   readonly settings: LeaderBalance;
-  readonly #led = new Map<GroupId, Led>();
-  readonly #diskHandOver: DiskHandOver;
+  readonly #led = new Map<RaftGroupId, LedGroup>();
+  readonly #diskFullTransfers: DiskFullTransfers;
   /** Raft groups that this broker leads in place of their preferred leader, keyed by the preferred leader. */
-  readonly #strays = new Map<BrokerId, Set<Led>>();
+  readonly #imbalanced = new Map<BrokerId, Set<LedGroup>>();
   /**
    * Start of each broker's cool-down: the time when it last reconnected, stepped down as a preferred leader or
    * declined a transfer.
    */
-  readonly #leftAloneSinceMs = new Map<BrokerId, number>();
-  #movesInFlight = 0;
+  readonly #coolDownStartMs = new Map<BrokerId, number>();
+  #transfersInFlight = 0;
   #stopped = false;
   #lastRoundMs = -Infinity;
   #timerMs = Infinity;
   #cancel: (() => void) | undefined;
 
-  constructor(broker: HandingOverBroker, settings: LeaderBalance | undefined) {
+  constructor(broker: TransferringBroker, settings: LeaderBalance | undefined) {
     this.#broker = broker;
-    this.#diskHandOver = new DiskHandOver(broker, () => [...this.#led.values()].map(({ host }) => host));
+    this.#diskFullTransfers = new DiskFullTransfers(broker, () =>
+      [...this.#led.values()].map(({ host }) => host),
+    );
     this.settings = settings ?? { on: true, coolDownMs: BALANCE_COOL_DOWN_MS };
   }
 
@@ -80,11 +82,11 @@ export class Balancer {
    * cool-down restarts when the group's leader changes, and when the broker reconnects or steps down as a preferred
    * leader.
    */
-  coolDownMs(group: GroupId, broker: BrokerId): number {
+  coolDownMs(group: RaftGroupId, broker: BrokerId): number {
     const nowMs = this.#broker.clock.monotonicMs();
     const led = this.#led.get(group);
-    if (led !== undefined) return Math.max(0, this.#coolAtMs(led, broker) - nowMs);
-    const sinceMs = this.#leftAloneSinceMs.get(broker) ?? -Infinity;
+    if (led !== undefined) return Math.max(0, this.#coolDownEndMs(led, broker) - nowMs);
+    const sinceMs = this.#coolDownStartMs.get(broker) ?? -Infinity;
     const leaderSinceMs = this.#broker.table.leaderOf(group)?.leaderSinceMs ?? -Infinity;
     const agoMs = Math.min(nowMs - sinceMs, this.#broker.clock.wallMs() - leaderSinceMs);
     return Math.max(0, this.settings.coolDownMs - Math.max(0, agoMs));
@@ -100,13 +102,13 @@ export class Balancer {
     }
     if (!raft.leadsWithCommit) return;
     led ??= this.#lead(host);
-    if (led.moving && raft.transferTarget === undefined) this.#cameToNothing(led);
+    if (led.moving && raft.transferTarget === undefined) this.#transferFailed(led);
     const wanted = preferredLeader(this.#broker.cluster.state, id, raft.voters);
     const preferred = wanted === this.#broker.id ? undefined : wanted;
     if (preferred !== led.preferred) this.#prefer(led, preferred);
   }
 
-  forget(group: GroupId): void {
+  forget(group: RaftGroupId): void {
     const led = this.#led.get(group);
     if (led === undefined) return;
     this.#led.delete(group);
@@ -119,38 +121,38 @@ export class Balancer {
    * has been stable.
    */
   linkUp(peer: BrokerId): void {
-    this.#leaveAlone(peer);
-    if (this.#strays.has(peer)) this.#armAt(this.#broker.clock.monotonicMs() + this.settings.coolDownMs);
+    this.#startCoolDown(peer);
+    if (this.#imbalanced.has(peer)) this.#armAt(this.#broker.clock.monotonicMs() + this.settings.coolDownMs);
   }
 
   /**
    * Handles a broker's step-down. If the broker is the group's preferred leader, its cool-down restarts, because it
    * is failing, is shutting down or was asked to step down.
    */
-  resigned(broker: BrokerId, group: GroupId): void {
+  resigned(broker: BrokerId, group: RaftGroupId): void {
     const { state } = this.#broker.cluster;
-    if (preferredLeader(state, group, state.clusterMembership.voters) === broker) this.#leaveAlone(broker);
+    if (preferredLeader(state, group, state.clusterMembership.voters) === broker) this.#startCoolDown(broker);
   }
 
   /** Starts the cool-down of a broker that declined a leadership transfer because its disk space is low. */
   declined(broker: BrokerId): void {
-    this.#leaveAlone(broker);
-    this.#diskHandOver.declined(broker);
+    this.#startCoolDown(broker);
+    this.#diskFullTransfers.declined(broker);
   }
 
   /** Stops starting transfers. Called when the broker drains or stops. */
   stop(): void {
     this.#stopped = true;
-    this.#diskHandOver.stop();
+    this.#diskFullTransfers.stop();
     this.#cancel?.();
     this.#timerMs = Infinity;
   }
 
-  #leaveAlone(broker: BrokerId): void {
-    this.#leftAloneSinceMs.set(broker, this.#broker.clock.monotonicMs());
+  #startCoolDown(broker: BrokerId): void {
+    this.#coolDownStartMs.set(broker, this.#broker.clock.monotonicMs());
   }
 
-  #lead(host: RaftGroup): Led {
+  #lead(host: RaftGroup): LedGroup {
     const sinceMs = this.#broker.clock.monotonicMs();
     const { term } = host.raft;
     const led = { host, term, sinceMs, preferred: undefined, retryAtMs: 0, failures: 0, moving: false };
@@ -158,26 +160,26 @@ export class Balancer {
     return led;
   }
 
-  #prefer(led: Led, preferred: BrokerId | undefined): void {
+  #prefer(led: LedGroup, preferred: BrokerId | undefined): void {
     if (led.preferred !== undefined) {
-      const others = this.#strays.get(led.preferred);
+      const others = this.#imbalanced.get(led.preferred);
       others?.delete(led);
-      if (others?.size === 0) this.#strays.delete(led.preferred);
+      if (others?.size === 0) this.#imbalanced.delete(led.preferred);
     }
     led.preferred = preferred;
     if (preferred === undefined) return;
-    const strays = this.#strays.get(preferred) ?? new Set();
-    this.#strays.set(preferred, strays.add(led));
+    const imbalanced = this.#imbalanced.get(preferred) ?? new Set();
+    this.#imbalanced.set(preferred, imbalanced.add(led));
     if (this.#broker.isAlive(preferred)) this.#armAt(this.#dueMs(led, preferred));
   }
 
   /** Returns the time at which the cool-downs of both the Raft group and `broker` have expired. */
-  #coolAtMs({ sinceMs }: Led, broker: BrokerId): number {
-    return Math.max(sinceMs, this.#leftAloneSinceMs.get(broker) ?? -Infinity) + this.settings.coolDownMs;
+  #coolDownEndMs({ sinceMs }: LedGroup, broker: BrokerId): number {
+    return Math.max(sinceMs, this.#coolDownStartMs.get(broker) ?? -Infinity) + this.settings.coolDownMs;
   }
 
-  #dueMs(led: Led, preferred: BrokerId): number {
-    return Math.max(led.retryAtMs, this.#coolAtMs(led, preferred));
+  #dueMs(led: LedGroup, preferred: BrokerId): number {
+    return Math.max(led.retryAtMs, this.#coolDownEndMs(led, preferred));
   }
 
   #armAt(atMs: number): void {
@@ -197,13 +199,14 @@ export class Balancer {
   #round(): void {
     const nowMs = this.#broker.clock.monotonicMs();
     this.#lastRoundMs = nowMs;
-    let room = Math.min(MOVES_PER_ROUND, BALANCE_MOVES_IN_FLIGHT_MAX - this.#movesInFlight);
+    let slots = Math.min(TRANSFERS_PER_ROUND, BALANCE_TRANSFERS_IN_FLIGHT_MAX - this.#transfersInFlight);
     let nextMs = Infinity;
-    for (const [preferred, strays] of this.#strays) {
+    for (const [preferred, imbalanced] of this.#imbalanced) {
       if (!this.#broker.isAlive(preferred)) continue;
-      for (const led of strays) {
+      for (const led of imbalanced) {
         if (led.moving) continue;
-        if (room > 0 && this.#dueMs(led, preferred) <= nowMs && this.#begin(led, preferred, nowMs)) room -= 1;
+        if (slots > 0 && this.#dueMs(led, preferred) <= nowMs && this.#startTransfer(led, preferred, nowMs))
+          slots -= 1;
         else nextMs = Math.min(nextMs, this.#dueMs(led, preferred));
       }
     }
@@ -214,17 +217,17 @@ export class Balancer {
    * Starts a transfer to the preferred leader. If that replica cannot take over yet, sets a retry time and returns
    * false.
    */
-  #begin(led: Led, preferred: BrokerId, nowMs: number): boolean {
+  #startTransfer(led: LedGroup, preferred: BrokerId, nowMs: number): boolean {
     const { raft, id } = led.host;
     const begun =
-      isFitToLead(this.#broker, led.host, preferred) &&
+      isEligibleLeader(this.#broker, led.host, preferred) &&
       raft.transferLeadership(nowMs, preferred, LIMITS.balanceBlockMsMax, 'BALANCED').ok;
     if (!begun) {
       led.retryAtMs = nowMs + BALANCE_RETRY_MS;
       return false;
     }
     led.moving = true;
-    this.#movesInFlight += 1;
+    this.#transfersInFlight += 1;
     this.#broker.log('transferring leadership to the preferred leader', { group: id, to: preferred });
     led.host.wake();
     return true;
@@ -234,11 +237,11 @@ export class Balancer {
    * Handles a failed transfer with exponential backoff, so that a target that keeps failing causes little
    * disruption.
    */
-  #cameToNothing(led: Led): void {
+  #transferFailed(led: LedGroup): void {
     this.#ended(led);
-    const pauseMs = BALANCE_RETRY_MS * 2 ** led.failures;
+    const backoffMs = BALANCE_RETRY_MS * 2 ** led.failures;
     led.failures += 1;
-    led.retryAtMs = this.#broker.clock.monotonicMs() + Math.min(pauseMs, BALANCE_RETRY_MS_MAX);
+    led.retryAtMs = this.#broker.clock.monotonicMs() + Math.min(backoffMs, BALANCE_RETRY_MS_MAX);
     this.#broker.log('leadership transfer to the preferred leader failed', {
       group: led.host.id,
       to: led.preferred,
@@ -246,8 +249,8 @@ export class Balancer {
     if (led.preferred !== undefined) this.#armAt(this.#dueMs(led, led.preferred));
   }
 
-  #ended(led: Led): void {
-    if (led.moving) this.#movesInFlight -= 1;
+  #ended(led: LedGroup): void {
+    if (led.moving) this.#transfersInFlight -= 1;
     led.moving = false;
   }
 }

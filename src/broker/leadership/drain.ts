@@ -7,7 +7,7 @@
  * leadership cannot return to it. A target that is also draining rejects the transfer immediately.
  */
 
-import type { BrokerId, GroupId } from '../../raft/types.js';
+import type { BrokerId, RaftGroupId } from '../../raft/types.js';
 import type { Clock } from '../base/clock.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
 import type { LeaderTable } from '../base/leader-table.js';
@@ -16,7 +16,7 @@ import { LIMITS } from '../base/limits.js';
 /** Maximum time that a broker spends transferring leadership during a controlled shutdown. */
 export const DRAIN_MS_MAX = 2_000;
 /** Interval between checks for leaderships that remain to be transferred. */
-const DRAIN_PAUSE_MS = 5;
+const DRAIN_POLL_MS = 5;
 /** Maximum time to wait for the new leaders' announcements after all leaderships have been transferred. */
 export const SUCCESSOR_WAIT_MS = 300;
 /**
@@ -34,7 +34,7 @@ export interface DrainContext {
    * Delivers a Raft group's pending link events, so that the group does not transfer leadership to a broker that is
    * down.
    */
-  hurry(group: GroupId): void;
+  expedite(group: RaftGroupId): void;
   /** Called when draining starts, to stop leader balancing and mark the broker as not ready. */
   begun(): void;
   /** Completes all pending long polls, so that the shutdown does not abort them. */
@@ -61,26 +61,26 @@ export class Drain {
    *
    * @returns The Raft groups that this broker still leads, because no follower caught up or none is eligible.
    */
-  async run(timeoutMs: number): Promise<readonly GroupId[]> {
+  async run(timeoutMs: number): Promise<readonly RaftGroupId[]> {
     const { clock } = this.#context;
     this.#hasBegun = true;
     this.#context.begun();
     const deadlineMs = clock.monotonicMs() + timeoutMs;
-    const handedOver = new Set<GroupId>();
+    const transferred = new Set<RaftGroupId>();
     let successorsByMs = -Infinity;
     for (;;) {
       const nowMs = clock.monotonicMs();
       const led = this.#led();
-      const open = led.filter((group) => handOver(this.#context, group));
-      for (const { id } of open) handedOver.add(id);
+      const open = led.filter((group) => startTransfer(this.#context, group));
+      for (const { id } of open) transferred.add(id);
       if (open.length > 0) successorsByMs = nowMs + SUCCESSOR_WAIT_MS;
-      const isDone = open.length === 0 && (nowMs >= successorsByMs || this.#areLed(handedOver));
+      const isDone = open.length === 0 && (nowMs >= successorsByMs || this.#haveNewLeaders(transferred));
       if (isDone || nowMs >= deadlineMs) break;
-      await pause(clock, DRAIN_PAUSE_MS);
+      await pause(clock, DRAIN_POLL_MS);
     }
     this.#context.endPolls();
     // Gives redirected clients time to reach the new leader before this process exits.
-    if (handedOver.size > 0) await pause(clock, LINGER_MS);
+    if (transferred.size > 0) await pause(clock, LINGER_MS);
     return this.#led().map(({ id }) => id);
   }
 
@@ -89,7 +89,7 @@ export class Drain {
   }
 
   /** Returns whether every given Raft group has a known leader other than this broker. */
-  #areLed(groups: ReadonlySet<GroupId>): boolean {
+  #haveNewLeaders(groups: ReadonlySet<RaftGroupId>): boolean {
     const { self, table } = this.#context;
     return [...groups].every((id) => (table.leaderOf(id)?.leader ?? self) !== self);
   }
@@ -102,10 +102,10 @@ function pause(clock: Clock, pauseMs: number): Promise<void> {
 }
 
 /** Starts a leadership transfer unless one is in progress. Returns false if no follower can take over. */
-function handOver(context: DrainContext, group: RaftGroup): boolean {
+function startTransfer(context: DrainContext, group: RaftGroup): boolean {
   const { self, clock } = context;
   const { raft } = group;
-  context.hurry(group.id);
+  context.expedite(group.id);
   if (raft.transferTarget !== undefined) return true;
   // A new leader cannot start a transfer until it has committed an entry in its term, which will happen shortly.
   if (!raft.leadsWithCommit) return raft.voters.some((voter) => voter !== self && raft.isAlive(voter));

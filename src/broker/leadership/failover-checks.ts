@@ -5,7 +5,7 @@ import type { PartitionAssignment } from '../../cluster/cluster-types.js';
 import { hostsOf } from '../../cluster/desired.js';
 import type { LeadershipReport } from '../../cluster/leadership-change.js';
 import { quorumSize } from '../../raft/quorum.js';
-import type { BrokerId, GroupId } from '../../raft/types.js';
+import type { BrokerId, RaftGroupId } from '../../raft/types.js';
 import type { Clock } from '../base/clock.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
 import type { LeaderTable } from '../base/leader-table.js';
@@ -27,9 +27,9 @@ export interface FailoverContext {
   readonly table: LeaderTable;
   readonly transport: PeerTransport;
   /** Returns the leadership history entry for a term, or undefined if it has not been recorded yet. */
-  recorded(group: GroupId, term: number): LeadershipReport | undefined;
+  recorded(group: RaftGroupId, term: number): LeadershipReport | undefined;
   isAlive(broker: BrokerId): boolean;
-  groupOf(id: GroupId): RaftGroup | undefined;
+  groupOf(id: RaftGroupId): RaftGroup | undefined;
 }
 
 /** @throws BellwetherError INVALID_REQUEST if `failedLeader` is not a replica of the partition. */

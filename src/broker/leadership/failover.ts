@@ -7,7 +7,7 @@
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { PartitionAssignment } from '../../cluster/cluster-types.js';
 import type { LeadershipReport } from '../../cluster/leadership-change.js';
-import type { BrokerId, GroupId } from '../../raft/types.js';
+import type { BrokerId, RaftGroupId } from '../../raft/types.js';
 import {
   checkReplica,
   checkTarget,
@@ -40,7 +40,7 @@ export interface FailoverResult {
 }
 
 /** A failover in progress, shared by all requests that wait for it. */
-interface Move {
+interface PendingFailover {
   readonly failedLeader: BrokerId;
   /** Promise that rejects if the failover fails. It never resolves. */
   readonly failed: Promise<never>;
@@ -49,13 +49,13 @@ interface Move {
   /** Latest deadline among the waiting requests. */
   deadlineMs: number;
   /** Whether the local Raft core has started the transfer. An aborted transfer can be detected only after that. */
-  handingOver: boolean;
+  transferStarted: boolean;
   readonly abort: (error: unknown) => void;
 }
 
 export class Failover {
   readonly #context: FailoverContext;
-  readonly #moves = new Map<GroupId, Move>();
+  readonly #pending = new Map<RaftGroupId, PendingFailover>();
 
   constructor(context: FailoverContext) {
     this.#context = context;
@@ -78,7 +78,7 @@ export class Failover {
       const newTerm = table.newestTerm(assignment.group);
       return { newLeader, newTerm, failoverMs: 0, outcome: 'WOULD_MOVE', report: undefined };
     }
-    const leader = await this.#moved(assignment, request, acceptedMs + timeoutMs);
+    const leader = await this.#awaitNewLeader(assignment, request, acceptedMs + timeoutMs);
     const failoverMs = Math.ceil(clock.monotonicMs() - acceptedMs);
     const { term } = leader;
     // Fall back to the leadership history, because the announcement that carried the report may have been lost in a
@@ -88,7 +88,7 @@ export class Failover {
   }
 
   /** Transfers leadership away from the partition's current leader. */
-  async handOver(
+  async transferLeadership(
     assignment: PartitionAssignment,
     request: TransferLeadership,
     timeoutMs: number,
@@ -105,8 +105,8 @@ export class Failover {
 
   /** Fails the pending failover if the local Raft core has aborted its leadership transfer. */
   groupAdvanced({ id, raft }: RaftGroup): void {
-    const move = this.#moves.get(id);
-    if (move?.handingOver !== true || raft.role !== 'leader' || raft.transferTarget !== undefined) return;
+    const move = this.#pending.get(id);
+    if (move?.transferStarted !== true || raft.role !== 'leader' || raft.transferTarget !== undefined) return;
     move.abort(aborted(move.failedLeader));
   }
 
@@ -134,7 +134,7 @@ export class Failover {
   }
 
   /** Joins the failover in progress or starts a new one, and waits for the new leader until `deadlineMs`. */
-  async #moved(
+  async #awaitNewLeader(
     assignment: PartitionAssignment,
     request: FailoverRequest,
     deadlineMs: number,
@@ -142,11 +142,11 @@ export class Failover {
     const { clock, table } = this.#context;
     const { group } = assignment;
     const { failedLeader } = request;
-    const known = this.#moves.get(group);
+    const known = this.#pending.get(group);
     const move = known?.failedLeader === failedLeader ? known : this.#begin(group, failedLeader);
     move.callers += 1;
     move.deadlineMs = Math.max(move.deadlineMs, deadlineMs);
-    if (move !== known) this.#push(assignment, request, move).catch(move.abort);
+    if (move !== known) this.#trigger(assignment, request, move).catch(move.abort);
     const moved = table.waitFor(
       group,
       deadlineMs - clock.monotonicMs(),
@@ -162,7 +162,7 @@ export class Failover {
     }
   }
 
-  #begin(group: GroupId, failedLeader: BrokerId): Move {
+  #begin(group: RaftGroupId, failedLeader: BrokerId): PendingFailover {
     let reject: (error: unknown) => void = () => undefined;
     const failed = new Promise<never>((_, fail) => {
       reject = fail;
@@ -174,20 +174,31 @@ export class Failover {
       this.#end(group, move);
       reject(error);
     };
-    const move: Move = { failedLeader, failed, callers: 0, deadlineMs: 0, handingOver: false, abort };
-    this.#moves.set(group, move);
+    const move: PendingFailover = {
+      failedLeader,
+      failed,
+      callers: 0,
+      deadlineMs: 0,
+      transferStarted: false,
+      abort,
+    };
+    this.#pending.set(group, move);
     return move;
   }
 
-  #end(group: GroupId, move: Move): void {
-    if (this.#moves.get(group) === move) this.#moves.delete(group);
+  #end(group: RaftGroupId, move: PendingFailover): void {
+    if (this.#pending.get(group) === move) this.#pending.delete(group);
   }
 
   /**
    * Triggers the failover: requests a leadership transfer if the old leader is alive, or starts an election if it
    * is down.
    */
-  async #push(assignment: PartitionAssignment, request: FailoverRequest, move: Move): Promise<void> {
+  async #trigger(
+    assignment: PartitionAssignment,
+    request: FailoverRequest,
+    move: PendingFailover,
+  ): Promise<void> {
     const { self, transport, clock } = this.#context;
     const { failedLeader, target, maxBlockMs } = request;
     const group = this.#context.groupOf(assignment.group);
@@ -200,7 +211,7 @@ export class Failover {
     if (current?.leader !== failedLeader) return;
     if (failedLeader === self && group !== undefined) {
       this.transfer(group, target, maxBlockMs);
-      move.handingOver = true;
+      move.transferStarted = true;
       return;
     }
     const order = { group: assignment.group, term: current.term, target, maxBlockMs };
@@ -216,7 +227,7 @@ export class Failover {
    * Waits until the Raft group has a leader. Returns undefined if the deadline passes or no request is waiting any
    * more.
    */
-  async #leaderOf(group: GroupId, move: Move): Promise<KnownLeader | undefined> {
+  async #leaderOf(group: RaftGroupId, move: PendingFailover): Promise<KnownLeader | undefined> {
     const { clock, table } = this.#context;
     for (;;) {
       const leftMs = move.deadlineMs - clock.monotonicMs();

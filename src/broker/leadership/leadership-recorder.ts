@@ -23,7 +23,7 @@ export interface RecorderContext {
   isServing(): boolean;
   /** Submits a command to the controller. Rejects if the command failed or its outcome is unknown. */
   submit(command: RecordLeadership): Promise<void>;
-  log(message: string, facts: Readonly<Record<string, unknown>>, level?: 'debug' | 'info' | 'warn'): void;
+  log(message: string, fields: Readonly<Record<string, unknown>>, level?: 'debug' | 'info' | 'warn'): void;
 }
 
 type Report =
@@ -79,12 +79,12 @@ export class LeadershipRecorder {
           clock.schedule(LIMITS.registerRetryMs, resolve);
         });
       }
-      this.#tellDropped();
+      this.#logDropped();
     }
     this.#isSubmitting = false;
   }
 
-  #tellDropped(): void {
+  #logDropped(): void {
     if (this.#dropped === 0) return;
     this.#context.log(
       'dropped leadership reports because the queue was full; the leadership history is incomplete',

@@ -6,7 +6,7 @@
 
 import type { LeadershipCause, LeadershipReport, FirstWriteReport } from '../../cluster/leadership-change.js';
 import type { TimeoutNow } from '../../raft/messages.js';
-import type { BrokerId, GroupId, Term } from '../../raft/types.js';
+import type { BrokerId, RaftGroupId, Term } from '../../raft/types.js';
 import type { Clock } from '../base/clock.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
 
@@ -26,9 +26,9 @@ export interface TimelineContext {
   readonly self: BrokerId;
   readonly clock: Clock;
   /** Returns the group's last leader that was announced since this process started. */
-  announced(group: GroupId): PreviousLeader | undefined;
+  announced(group: RaftGroupId): PreviousLeader | undefined;
   /** Returns the group's last leader according to the replicated leadership history. */
-  recorded(group: GroupId): PreviousLeader | undefined;
+  recorded(group: RaftGroupId): PreviousLeader | undefined;
 }
 
 /** The reason why a broker is no longer considered the leader, and the time when that was detected. */
@@ -38,7 +38,7 @@ interface Suspicion {
    * Time of the last heartbeat acknowledgement. Undefined if the leader stepped down instead of becoming
    * unresponsive.
    */
-  readonly lastSignMs: number | undefined;
+  readonly lastAckMs: number | undefined;
   readonly sinceMs: number;
   /**
    * Time for which the old leader had blocked writes when it sent TimeoutNow. Undefined if there was no leadership
@@ -48,12 +48,12 @@ interface Suspicion {
 }
 
 /** The event that left a Raft group without a leader. */
-interface Ending extends Suspicion {
+interface LeaderLoss extends Suspicion {
   readonly previous: PreviousLeader;
 }
 
 /** A term led by this broker in which no client write has been acknowledged yet. */
-interface AwaitsWrite {
+interface PendingFirstWrite {
   readonly term: Term;
   readonly sinceMs: number;
 }
@@ -62,9 +62,9 @@ export class LeadershipTimeline {
   readonly #context: TimelineContext;
   /** Peers whose link is down. */
   readonly #suspicions = new Map<BrokerId, Suspicion>();
-  readonly #endings = new Map<GroupId, Ending>();
+  readonly #leaderLosses = new Map<RaftGroupId, LeaderLoss>();
   /** Terms that await their first client write, oldest first. */
-  readonly #awaitWrite = new Map<GroupId, AwaitsWrite>();
+  readonly #pendingFirstWrites = new Map<RaftGroupId, PendingFirstWrite>();
 
   constructor(context: TimelineContext) {
     this.#context = context;
@@ -72,7 +72,7 @@ export class LeadershipTimeline {
 
   /** Number of tracked entries. Used by tests. */
   get size(): number {
-    return this.#endings.size + this.#awaitWrite.size;
+    return this.#leaderLosses.size + this.#pendingFirstWrites.size;
   }
 
   linkUp(peer: BrokerId): void {
@@ -88,27 +88,27 @@ export class LeadershipTimeline {
   linkDown(
     peer: BrokerId,
     cause: LeadershipCause,
-    lastSignMs: number | undefined,
+    lastAckMs: number | undefined,
   ): (group: RaftGroup) => void {
     const suspicion: Suspicion = {
       cause,
-      lastSignMs,
+      lastAckMs,
       sinceMs: this.#context.clock.monotonicMs(),
       blockedMs: undefined,
     };
     this.#suspicions.set(peer, suspicion);
     return ({ id, raft }) => {
       if (raft.leader !== peer) return;
-      this.#endings.set(id, { previous: { leader: peer, term: raft.term }, ...suspicion });
+      this.#leaderLosses.set(id, { previous: { leader: peer, term: raft.term }, ...suspicion });
     };
   }
 
   /** Records a TimeoutNow request from the leader. Call it before the request is delivered to the Raft core. */
-  ordered({ id, raft }: RaftGroup, { from, term, cause, blockedMs }: TimeoutNow): void {
+  timeoutNowReceived({ id, raft }: RaftGroup, { from, term, cause, blockedMs }: TimeoutNow): void {
     if (raft.term !== term || raft.role === 'leader') return;
     const sinceMs = this.#context.clock.monotonicMs();
     const previous = { leader: from, term };
-    this.#endings.set(id, { cause, lastSignMs: undefined, sinceMs, blockedMs, previous });
+    this.#leaderLosses.set(id, { cause, lastAckMs: undefined, sinceMs, blockedMs, previous });
   }
 
   /**
@@ -116,26 +116,26 @@ export class LeadershipTimeline {
    * the earlier timestamps are retained.
    */
   resigned({ id, raft }: RaftGroup, leader: BrokerId, term: Term, cause: LeadershipCause): void {
-    const known = this.#endings.get(id);
+    const known = this.#leaderLosses.get(id);
     if (known?.previous.leader === leader && known.previous.term === term) {
-      this.#endings.set(id, { ...known, cause });
+      this.#leaderLosses.set(id, { ...known, cause });
     } else if (raft.leader === leader && raft.term === term) {
       const sinceMs = this.#context.clock.monotonicMs();
       const previous = { leader, term };
-      this.#endings.set(id, { cause, lastSignMs: undefined, sinceMs, blockedMs: undefined, previous });
+      this.#leaderLosses.set(id, { cause, lastAckMs: undefined, sinceMs, blockedMs: undefined, previous });
     }
   }
 
   /** Discards the pending leader change of a Raft group that now follows another leader. */
   groupAdvanced({ id, raft }: RaftGroup): void {
-    if (this.#endings.size > 0 && raft.role === 'follower' && raft.leader !== undefined) {
-      this.#endings.delete(id);
+    if (this.#leaderLosses.size > 0 && raft.role === 'follower' && raft.leader !== undefined) {
+      this.#leaderLosses.delete(id);
     }
   }
 
-  forget(group: GroupId): void {
-    this.#endings.delete(group);
-    this.#awaitWrite.delete(group);
+  forget(group: RaftGroupId): void {
+    this.#leaderLosses.delete(group);
+    this.#pendingFirstWrites.delete(group);
   }
 
   /**
@@ -147,11 +147,11 @@ export class LeadershipTimeline {
     const nowMs = clock.monotonicMs();
     const electedMs = raft.electedAs?.sinceMs ?? nowMs;
     const announced = this.#context.announced(id);
-    const ending = this.#endings.get(id);
-    const previous = newest(raft.term, announced, ending?.previous, this.#context.recorded(id));
-    const why = ending ?? this.#resignation(raft, previous) ?? this.#suspicionOf(previous);
-    this.#endings.delete(id);
-    this.#awaitWrite.set(id, { term: raft.term, sinceMs: nowMs });
+    const loss = this.#leaderLosses.get(id);
+    const previous = newest(raft.term, announced, loss?.previous, this.#context.recorded(id));
+    const why = loss ?? this.#resignation(raft, previous) ?? this.#suspicionOf(previous);
+    this.#leaderLosses.delete(id);
+    this.#pendingFirstWrites.set(id, { term: raft.term, sinceMs: nowMs });
     this.#dropLate(nowMs);
     return {
       group: id,
@@ -161,7 +161,7 @@ export class LeadershipTimeline {
       previousTerm: previous?.term ?? 0,
       cause: causeOf(raft, previous, announced, why),
       changedAtMs: Math.floor(clock.wallMs()),
-      detectUs: why?.lastSignMs === undefined ? undefined : microseconds(why.sinceMs - why.lastSignMs),
+      detectUs: why?.lastAckMs === undefined ? undefined : microseconds(why.sinceMs - why.lastAckMs),
       electUs: why && microseconds(electedMs - why.sinceMs),
       commitUs: microseconds(nowMs - electedMs),
       blockedUs: why?.blockedMs === undefined ? undefined : microseconds(why.blockedMs + nowMs - why.sinceMs),
@@ -172,20 +172,20 @@ export class LeadershipTimeline {
    * Records an acknowledged client write. Returns a report only for the first write of a term, and only within
    * `FIRST_WRITE_MS_MAX`.
    */
-  acknowledged(group: GroupId, term: number): FirstWriteReport | undefined {
-    if (this.#awaitWrite.size === 0) return undefined;
+  acknowledged(group: RaftGroupId, term: number): FirstWriteReport | undefined {
+    if (this.#pendingFirstWrites.size === 0) return undefined;
     const nowMs = this.#context.clock.monotonicMs();
     this.#dropLate(nowMs);
-    const awaited = this.#awaitWrite.get(group);
+    const awaited = this.#pendingFirstWrites.get(group);
     if (awaited?.term !== term) return undefined;
-    this.#awaitWrite.delete(group);
+    this.#pendingFirstWrites.delete(group);
     return { group, term, firstWriteUs: microseconds(nowMs - awaited.sinceMs) };
   }
 
   #dropLate(nowMs: number): void {
-    for (const [group, { sinceMs }] of this.#awaitWrite) {
+    for (const [group, { sinceMs }] of this.#pendingFirstWrites) {
       if (nowMs - sinceMs <= FIRST_WRITE_MS_MAX) return;
-      this.#awaitWrite.delete(group);
+      this.#pendingFirstWrites.delete(group);
     }
   }
 
@@ -196,7 +196,7 @@ export class LeadershipTimeline {
   ): Suspicion | undefined {
     if (resignation === undefined || resignation.term < (previous?.term ?? 0)) return undefined;
     const { cause, atMs: sinceMs } = resignation;
-    return { cause, lastSignMs: undefined, sinceMs, blockedMs: undefined };
+    return { cause, lastAckMs: undefined, sinceMs, blockedMs: undefined };
   }
 
   /**

@@ -54,7 +54,7 @@ interface Watcher {
 export class LeadershipWatches {
   readonly #history: () => LeadershipHistoryView;
   readonly #watchers = new Set<Watcher>();
-  #over: BellwetherError | undefined;
+  #closedBy: BellwetherError | undefined;
 
   constructor(history: () => LeadershipHistoryView) {
     this.#history = history;
@@ -71,7 +71,7 @@ export class LeadershipWatches {
    * @throws BellwetherError HISTORY_TRIMMED, TOO_MANY_WATCHES, or the error that was passed to `end`
    */
   watch({ topics, afterSequence }: WatchRequest, sink: WatchSink): Watch {
-    if (this.#over !== undefined) throw this.#over;
+    if (this.#closedBy !== undefined) throw this.#closedBy;
     const { trimmedSequence, lastSequence } = this.#history();
     const position = afterSequence ?? lastSequence;
     if (position < trimmedSequence) throw historyTrimmed(position, trimmedSequence);
@@ -108,7 +108,7 @@ export class LeadershipWatches {
 
   /** Fails all current and future watches with `error`. Called when the broker stops. */
   end(error: BellwetherError): void {
-    this.#over = error;
+    this.#closedBy = error;
     for (const { sink } of this.#watchers) sink.ended(error);
     this.#watchers.clear();
   }
@@ -137,14 +137,14 @@ export class LeadershipWatches {
 }
 
 /** Returns the part of an error message that shows how to restart the watch from the oldest available position. */
-function goOn(trimmed: number): string {
+function restartHint(trimmed: number): string {
   return `restart the watch after sequence number ${String(trimmed)}: watch --after ${String(trimmed)} (after_sequence ${String(trimmed)})`;
 }
 
 function historyTrimmed(position: number, trimmed: number): BellwetherError {
   return new BellwetherError(
     'HISTORY_TRIMMED',
-    `the leadership history has been trimmed past sequence number ${String(position)}; ${goOn(trimmed)}`,
+    `the leadership history has been trimmed past sequence number ${String(position)}; ${restartHint(trimmed)}`,
     { metadata: { after_sequence: String(position), trimmed_sequence: String(trimmed) } },
   );
 }
@@ -152,7 +152,7 @@ function historyTrimmed(position: number, trimmed: number): BellwetherError {
 function tooSlow(sequence: number, trimmed: number): BellwetherError {
   return new BellwetherError(
     'WATCH_TOO_SLOW',
-    `the watch fell behind at sequence number ${String(sequence)}, and the next changes have been trimmed; ${goOn(trimmed)}`,
+    `the watch fell behind at sequence number ${String(sequence)}, and the next changes have been trimmed; ${restartHint(trimmed)}`,
     { metadata: { sequence: String(sequence), trimmed_sequence: String(trimmed) } },
   );
 }

@@ -5,7 +5,7 @@
 
 import type { LeadershipReport } from '../../cluster/leadership-change.js';
 import type { LeadershipHistoryView } from '../../cluster/leadership-history.js';
-import type { GroupId } from '../../raft/types.js';
+import type { RaftGroupId } from '../../raft/types.js';
 import type { BrokerMetrics } from '../../metrics/broker-metrics.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
 import type { LeaderTable } from '../base/leader-table.js';
@@ -67,13 +67,13 @@ export class Leadership {
   /** Records a leader change. Called when this broker commits its first entry as the new leader of a Raft group. */
   began(group: RaftGroup): LeadershipReport {
     const report = this.timeline.began(group);
-    this.#metrics.ledBy(report);
+    this.#metrics.recordLeaderChange(report);
     this.#recorder.changed(report);
     return report;
   }
 
   /** Records an acknowledged client write, in order to measure the time to a new leader's first write. */
-  acknowledged(group: GroupId, term: number): void {
+  acknowledged(group: RaftGroupId, term: number): void {
     const report = this.timeline.acknowledged(group, term);
     if (report !== undefined) this.#recorder.wroteFirst(report);
   }

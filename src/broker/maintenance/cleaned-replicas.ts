@@ -7,14 +7,14 @@
 import type { BrokerId, LogIndex } from '../../raft/types.js';
 import { asLogIndex } from '../../raft/types.js';
 import { LIMITS } from '../base/limits.js';
-import type { PeerTransport, ReplicaCleaning } from '../base/peer-port.js';
+import type { PeerTransport, CleanerProgress } from '../base/peer-port.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
 
 /** Timeout for requesting a replica's log compaction progress. */
-const CLEANING_ANSWER_MS_MAX = 2_000;
+const CLEANER_PROGRESS_TIMEOUT_MS = 2_000;
 
 /** Returns the log compaction progress of the local replica. */
-export function cleaningOf({ raft, log }: RaftGroup): ReplicaCleaning {
+export function cleanerProgressOf({ raft, log }: RaftGroup): CleanerProgress {
   const members = [raft.membership, raft.newestMembership.membership].flatMap(({ voters, learners }) => [
     ...voters,
     ...learners,
@@ -28,22 +28,22 @@ export function cleaningOf({ raft, log }: RaftGroup): ReplicaCleaning {
  *
  * @returns 0 if any replica does not respond.
  */
-export async function cleanedEverywhere(
+export async function minCleanedIndex(
   group: RaftGroup,
   self: BrokerId,
   transport: Pick<PeerTransport, 'readCleaning'>,
 ): Promise<LogIndex> {
-  const own = cleaningOf(group);
-  let everywhere: number = own.cleanedIndex;
+  const own = cleanerProgressOf(group);
+  let minIndex: number = own.cleanedIndex;
   const members = new Set(own.members);
   for (const member of members) {
-    if (everywhere === 0 || members.size > LIMITS.groupMembersMax) return asLogIndex(0);
+    if (minIndex === 0 || members.size > LIMITS.groupMembersMax) return asLogIndex(0);
     if (member === self) continue;
-    const answer = transport.readCleaning(member, group.id, CLEANING_ANSWER_MS_MAX);
-    const cleaning = await answer.catch(() => undefined);
-    everywhere = Math.min(everywhere, cleaning?.cleanedIndex ?? 0);
+    const response = transport.readCleaning(member, group.id, CLEANER_PROGRESS_TIMEOUT_MS);
+    const cleaning = await response.catch(() => undefined);
+    minIndex = Math.min(minIndex, cleaning?.cleanedIndex ?? 0);
     // The enclosing loop also visits members that are added to the set during iteration.
     for (const other of cleaning?.members ?? []) members.add(other);
   }
-  return asLogIndex(everywhere);
+  return asLogIndex(minIndex);
 }

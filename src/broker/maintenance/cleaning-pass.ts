@@ -19,24 +19,24 @@ import {
 } from '../../records/batch-header.js';
 import { MalformedBytesError } from '../../records/byte-cursor.js';
 import { NULL_SIZE, RecordWalk } from '../../records/record-walk.js';
-import { joined, type RecordSpan, withRecords } from '../../records/remaining-records.js';
+import { concatSpans, type RecordSpan, withRecords } from '../../records/batch-rewrite.js';
 import type { Segment } from '../../storage/format/segment.js';
 import type { SegmentRewrite } from '../../storage/raft-log/segment-rewrite.js';
-import type { Stretch } from '../../storage/segments/stored-log.js';
+import type { EntryRange } from '../../storage/segments/stored-log.js';
 import type { Compress, Decompress } from '../base/broker-options.js';
-import { type CleaningPlan, isRetained, joinedSegments } from './cleaning-plan.js';
-import { KeyOffsets } from './key-offsets.js';
+import { type CleaningPlan, retainsTombstones, groupSegments } from './cleaning-plan.js';
+import { OffsetMap } from './offset-map.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
 
 /**
  * Maximum number of keys in the offset map of one pass, which then uses 24 MiB. Must be at least the maximum number
  * of records in a batch.
  */
-const CLEANED_KEYS_MAX = 786_432;
+const OFFSET_MAP_KEYS_MAX = 786_432;
 /** Number of bytes that the log cleaner reads at a time. */
-const CLEANING_PIECE_BYTES = 65_536;
+const CLEANER_READ_BYTES = 65_536;
 /** Number of records that the log cleaner processes in one event loop iteration. */
-const CLEANING_TURN_RECORDS = 512;
+const CLEANER_RECORDS_PER_ITERATION = 512;
 
 export interface CleaningTools {
   readonly decompress: Decompress;
@@ -45,7 +45,7 @@ export interface CleaningTools {
   /** Pauses the cleaner so that other work can run. Rejects if the broker stops. */
   readonly rest: () => Promise<void>;
   /** Resolves when there is enough disk space to write `bytes` more bytes. Rejects if the broker stops. */
-  readonly room: (bytes: number) => Promise<void>;
+  readonly waitForSpace: (bytes: number) => Promise<void>;
 }
 
 /** The subset of a partition replica that the log cleaner depends on. */
@@ -55,13 +55,13 @@ export interface Cleanable {
 }
 
 /** Total size and maximum timestamp of the record batches that a rewrite retains. */
-interface Left {
+interface RetainedStats {
   bytes: number;
   maxTimestampMs: number;
 }
 
 /** The fields of a record that the log cleaner needs. */
-interface Seen {
+interface CleanerRecord {
   readonly key: Uint8Array | undefined;
   readonly isTombstone: boolean;
   readonly offset: number;
@@ -73,7 +73,7 @@ export class CleaningPass {
   readonly #host: Cleanable;
   readonly #config: TopicConfig;
   readonly #tools: CleaningTools;
-  readonly #keys: KeyOffsets;
+  readonly #keys: OffsetMap;
   /** Log index up to which all replicas are compacted, so that no replica needs the tombstones up to it. */
   readonly #deletedTo: LogIndex;
 
@@ -83,14 +83,14 @@ export class CleaningPass {
     config: TopicConfig,
     deletedTo: LogIndex,
     tools: CleaningTools,
-    keysMax: number = CLEANED_KEYS_MAX,
+    keysMax: number = OFFSET_MAP_KEYS_MAX,
   ) {
     this.#host = host;
     this.#config = config;
     this.#deletedTo = deletedTo;
     this.#tools = tools;
     const { highWatermark, firstOffset } = host.log;
-    this.#keys = new KeyOffsets(Math.min(keysMax, highWatermark - firstOffset + 1));
+    this.#keys = new OffsetMap(Math.min(keysMax, highWatermark - firstOffset + 1));
   }
 
   /**
@@ -99,10 +99,10 @@ export class CleaningPass {
    */
   async run(plan: CleaningPlan): Promise<void> {
     const last = plan.segments.at(-1)?.last ?? plan.cleanedTo;
-    const upTo = await this.#readKeys(plan.cleanedTo, last);
+    const upTo = await this.#buildOffsetMap(plan.cleanedTo, last);
     if (upTo <= plan.cleanedTo) return;
     const nowMs = this.#tools.wallMs();
-    for (const old of joinedSegments(plan, upTo, this.#config, nowMs)) {
+    for (const old of groupSegments(plan, upTo, this.#config, nowMs)) {
       if (!(await this.#clean(old, upTo, nowMs))) return;
     }
   }
@@ -111,14 +111,14 @@ export class CleaningPass {
    * Adds the latest offset of each key after index `afterIndex` to the offset map. Returns the last log index that
    * the map covers.
    */
-  async #readKeys(behind: LogIndex, last: LogIndex): Promise<LogIndex> {
-    let upTo = behind;
-    for await (const { entries, next } of this.#pieces(asLogIndex(behind + 1), last)) {
+  async #buildOffsetMap(afterIndex: LogIndex, last: LogIndex): Promise<LogIndex> {
+    let upTo = afterIndex;
+    for await (const { entries, next } of this.#readChunks(asLogIndex(afterIndex + 1), last)) {
       for (const entry of entries) {
         if (entry.kind !== ENTRY_KIND.RECORD_BATCH) continue;
         const { recordCount } = readBatchHeader(entry.payload);
-        if (!this.#keys.hasRoomFor(recordCount)) return asLogIndex(entry.index - 1);
-        await this.#look(entry, ({ key, offset }) => {
+        if (!this.#keys.hasCapacityFor(recordCount)) return asLogIndex(entry.index - 1);
+        await this.#visitRecords(entry, ({ key, offset }) => {
           if (key !== undefined) this.#keys.put(key, offset);
         });
       }
@@ -134,18 +134,18 @@ export class CleaningPass {
   async #clean(old: readonly Segment[], upTo: LogIndex, nowMs: number): Promise<boolean> {
     const [first, last] = [old[0], old.at(-1)];
     if (first === undefined || last === undefined) return true;
-    await this.#tools.room(old.reduce((sum, { bytes }) => sum + bytes, 0));
-    if (!this.#isWhole(last.last) || old.some(({ isRemoved }) => isRemoved)) return false;
+    await this.#tools.waitForSpace(old.reduce((sum, { bytes }) => sum + bytes, 0));
+    if (!this.#containsIndex(last.last) || old.some(({ isRemoved }) => isRemoved)) return false;
     const { log } = this.#host.group;
     const rewrite = log.rewrite(old);
     let isDone = false;
     try {
-      const dropsTombstones = old.every((segment) => !isRetained(segment, this.#config, nowMs));
-      const left = await this.#copy(rewrite, first.first, last.last, dropsTombstones);
+      const dropsTombstones = old.every((segment) => !retainsTombstones(segment, this.#config, nowMs));
+      const retained = await this.#copy(rewrite, first.first, last.last, dropsTombstones);
       const wasCleaned = old.every(({ cleaned, last: end }) => (cleaned?.upTo ?? 0) >= end);
       const sinceMs = wasCleaned ? Math.max(...old.map(({ cleaned }) => cleaned?.sinceMs ?? nowMs)) : nowMs;
-      isDone = left !== undefined && (await rewrite.finish({ upTo, sinceMs }));
-      if (isDone && left !== undefined) this.#host.log.cleaned(first.first, last.last, left);
+      isDone = retained !== undefined && (await rewrite.finish({ upTo, sinceMs }));
+      if (isDone && retained !== undefined) this.#host.log.cleaned(first.first, last.last, retained);
     } finally {
       if (!isDone) await rewrite.abandon();
     }
@@ -158,25 +158,28 @@ export class CleaningPass {
     first: LogIndex,
     last: LogIndex,
     dropsTombstones: boolean,
-  ): Promise<Left | undefined> {
-    const left: Left = { bytes: 0, maxTimestampMs: -1 };
+  ): Promise<RetainedStats | undefined> {
+    const retained: RetainedStats = { bytes: 0, maxTimestampMs: -1 };
     let copiedTo = 0;
-    for await (const { entries, next } of this.#pieces(first, last)) {
+    for await (const { entries, next } of this.#readChunks(first, last)) {
       for (const entry of entries) {
-        const rest = await this.#restOf(entry, dropsTombstones && entry.index <= this.#deletedTo);
+        const rest = await this.#filterEntry(entry, dropsTombstones && entry.index <= this.#deletedTo);
         if (rest === undefined) continue;
         await rewrite.add(rest);
         if (rest.kind !== ENTRY_KIND.RECORD_BATCH) continue;
-        left.bytes += rest.payload.length;
-        left.maxTimestampMs = Math.max(left.maxTimestampMs, readBatchHeader(rest.payload).maxTimestampMs);
+        retained.bytes += rest.payload.length;
+        retained.maxTimestampMs = Math.max(
+          retained.maxTimestampMs,
+          readBatchHeader(rest.payload).maxTimestampMs,
+        );
       }
       copiedTo = next - 1;
     }
-    return copiedTo === last ? left : undefined;
+    return copiedTo === last ? retained : undefined;
   }
 
   /** Returns whether the replica still exists and its log still contains index `last`. */
-  #isWhole(last: LogIndex): boolean {
+  #containsIndex(last: LogIndex): boolean {
     const { group } = this.#host;
     return !group.isDropped && group.log.lastIndex >= last && group.log.firstIndex <= last;
   }
@@ -184,12 +187,12 @@ export class CleaningPass {
   /**
    * Reads the entries from `first` to `last` in chunks and pauses after each chunk. Stops early if the log changes.
    */
-  async *#pieces(first: LogIndex, last: LogIndex): AsyncGenerator<Stretch, void, undefined> {
+  async *#readChunks(first: LogIndex, last: LogIndex): AsyncGenerator<EntryRange, void, undefined> {
     const { log } = this.#host.group;
     let next = first;
-    while (next <= last && this.#isWhole(last)) {
+    while (next <= last && this.#containsIndex(last)) {
       const from = asLogIndex(Math.max(next, log.firstIndex));
-      const read = await log.readStretch(from, asLogIndex(last + 1), CLEANING_PIECE_BYTES);
+      const read = await log.readRange(from, asLogIndex(last + 1), CLEANER_READ_BYTES);
       if (read.next === from) return;
       yield read;
       ({ next } = read);
@@ -198,14 +201,14 @@ export class CleaningPass {
   }
 
   /** Returns the entry without its obsolete records, or undefined if the whole entry can be removed. */
-  async #restOf(entry: Entry, dropsTombstones: boolean): Promise<Entry | undefined> {
+  async #filterEntry(entry: Entry, dropsTombstones: boolean): Promise<Entry | undefined> {
     if (entry.kind !== ENTRY_KIND.RECORD_BATCH) return isNeeded(this.#host.log, entry) ? entry : undefined;
     const header = readBatchHeader(entry.payload);
     const spans: RecordSpan[] = [];
     let maxTimestampMs = -1;
-    const records = await this.#look(entry, ({ key, offset, isTombstone, timestampMs, span }) => {
+    const records = await this.#visitRecords(entry, ({ key, offset, isTombstone, timestampMs, span }) => {
       const isGone =
-        key !== undefined && ((isTombstone && dropsTombstones) || this.#keys.isLater(key, offset));
+        key !== undefined && ((isTombstone && dropsTombstones) || this.#keys.isSuperseded(key, offset));
       if (isGone) return;
       spans.push(span);
       maxTimestampMs = Math.max(maxTimestampMs, timestampMs);
@@ -213,24 +216,27 @@ export class CleaningPass {
     if (records === undefined) return entry;
     if (spans.length === 0 && !isNeededEmpty(this.#host.log, header)) return undefined;
     if (spans.length === header.recordCount) return entry;
-    const facts = { recordCount: spans.length, maxTimestampMs };
-    return { ...entry, payload: await this.#packed(entry.payload, header, joined(records, spans), facts) };
+    const stats = { recordCount: spans.length, maxTimestampMs };
+    return {
+      ...entry,
+      payload: await this.#rebuildBatch(entry.payload, header, concatSpans(records, spans), stats),
+    };
   }
 
   /**
    * Rebuilds a batch from its retained records. A batch that was compressed is recompressed if that makes it
    * smaller.
    */
-  async #packed(
+  async #rebuildBatch(
     batch: Uint8Array,
     { compression }: BatchHeader,
     records: Uint8Array,
-    facts: { readonly recordCount: number; readonly maxTimestampMs: number },
+    stats: { readonly recordCount: number; readonly maxTimestampMs: number },
   ): Promise<Uint8Array> {
     const packed = compression === 0 ? undefined : await this.#tools.compress?.(records);
     return packed !== undefined && packed.records.length < records.length
-      ? withRecords(batch, packed.records, { ...facts, compression: packed.compression })
-      : withRecords(batch, records, { ...facts, compression: 0 });
+      ? withRecords(batch, packed.records, { ...stats, compression: packed.compression })
+      : withRecords(batch, records, { ...stats, compression: 0 });
   }
 
   /**
@@ -238,7 +244,10 @@ export class CleaningPass {
    * undefined without calling `visit`. Such batches can exist because the first release did not validate compressed
    * batches.
    */
-  async #look({ payload }: Entry, see: (record: Seen) => void): Promise<Uint8Array | undefined> {
+  async #visitRecords(
+    { payload }: Entry,
+    visit: (record: CleanerRecord) => void,
+  ): Promise<Uint8Array | undefined> {
     const header = readBatchHeader(payload);
     try {
       const body = payload.subarray(BATCH_HEADER_BYTES);
@@ -246,7 +255,7 @@ export class CleaningPass {
         header.compression === 0 ? body : await this.#tools.decompress(body, header.compression);
       if (records === undefined) return undefined;
       if (header.compression !== 0) await this.#each(records, header, () => undefined);
-      await this.#each(records, header, see);
+      await this.#each(records, header, visit);
       return records;
     } catch (error) {
       if (error instanceof MalformedBytesError || error instanceof BellwetherError) return undefined;
@@ -254,17 +263,21 @@ export class CleaningPass {
     }
   }
 
-  async #each(records: Uint8Array, header: BatchHeader, see: (record: Seen) => void): Promise<void> {
+  async #each(
+    records: Uint8Array,
+    header: BatchHeader,
+    visit: (record: CleanerRecord) => void,
+  ): Promise<void> {
     let nth = 0;
     for (const record of recordsOf(records, header)) {
-      see(record);
+      visit(record);
       nth += 1;
-      if (nth % CLEANING_TURN_RECORDS === 0) await this.#tools.rest();
+      if (nth % CLEANER_RECORDS_PER_ITERATION === 0) await this.#tools.rest();
     }
   }
 }
 
-function* recordsOf(records: Uint8Array, header: BatchHeader): Generator<Seen, void, undefined> {
+function* recordsOf(records: Uint8Array, header: BatchHeader): Generator<CleanerRecord, void, undefined> {
   const { baseOffset, recordCount, baseTimestampMs, lastOffsetDelta } = header;
   const isDense = recordCount === lastOffsetDelta + 1;
   const appendedAtMs = hasLogAppendTime(header) ? header.maxTimestampMs : undefined;

@@ -36,15 +36,17 @@ export function cleaningPlan(
 ): CleaningPlan | undefined {
   const cleanedTo = cleanedIndex(stored);
   const { min_compaction_lag_ms: lagMs } = config;
-  const isYoung = (segment: Segment): boolean =>
+  const isWithinCompactionLag = (segment: Segment): boolean =>
     lagMs > 0 && segment.last > cleanedTo && segment.maxTimestampMs > nowMs - lagMs;
   const full = stored.slice(0, -1);
-  const end = full.findIndex((segment) => segment.last > last || segment.isRemoved || isYoung(segment));
+  const end = full.findIndex(
+    (segment) => segment.last > last || segment.isRemoved || isWithinCompactionLag(segment),
+  );
   const segments = end < 0 ? full : full.slice(0, end);
   const bytes = bytesOf(segments);
   const dirtyBytes = bytesOf(segments.filter((segment) => segment.last > cleanedTo));
-  const isWorthIt = dirtyBytes > 0 && dirtyBytes * PERCENT >= bytes * config.min_cleanable_dirty_percent;
-  return isWorthIt ? { segments, cleanedTo } : undefined;
+  const isDirtyEnough = dirtyBytes > 0 && dirtyBytes * PERCENT >= bytes * config.min_cleanable_dirty_percent;
+  return isDirtyEnough ? { segments, cleanedTo } : undefined;
 }
 
 /**
@@ -52,7 +54,7 @@ export function cleaningPlan(
  * were written. Tombstones are retained for `delete_retention_ms` after the records that they delete have been
  * removed.
  */
-export function isRetained(
+export function retainsTombstones(
   { cleaned }: Segment,
   { delete_retention_ms: retainedMs }: CleaningConfig,
   nowMs: number,
@@ -66,7 +68,7 @@ export function isRetained(
  *
  * @param upTo Segments that start after this log index are excluded.
  */
-export function joinedSegments(
+export function groupSegments(
   { segments, cleanedTo }: CleaningPlan,
   upTo: LogIndex,
   config: CleaningConfig,
@@ -74,7 +76,7 @@ export function joinedSegments(
 ): Segment[][] {
   const kindOf = (segment: Segment): string => {
     if (segment.last > cleanedTo) return 'dirty';
-    return isRetained(segment, config, nowMs) ? `retained ${segment.number}` : 'clean';
+    return retainsTombstones(segment, config, nowMs) ? `retained ${segment.number}` : 'clean';
   };
   const parts: Segment[][] = [];
   for (const segment of segments) {

@@ -5,13 +5,13 @@
  */
 
 import type { ClusterState } from '../../cluster/cluster-state.js';
-import { configInForce, isCompacted, type TopicConfig } from '../../cluster/topic-config.js';
+import { effectiveTopicConfig, isCompacted, type TopicConfig } from '../../cluster/topic-config.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { asLogIndex, type BrokerId, type LogIndex } from '../../raft/types.js';
-import type { BrokerParts } from '../base/broker-options.js';
-import { cleanedEverywhere } from './cleaned-replicas.js';
+import type { BrokerDependencies } from '../base/broker-options.js';
+import { minCleanedIndex } from './cleaned-replicas.js';
 import { CleaningPass, type CleaningTools } from './cleaning-pass.js';
-import { bytesOf, cleaningPlan, isRetained } from './cleaning-plan.js';
+import { bytesOf, cleaningPlan, retainsTombstones } from './cleaning-plan.js';
 import type { DiskSpace } from '../health/disk-space.js';
 import { LIMITS } from '../base/limits.js';
 import type { PartitionHost } from '../partition/partition-host.js';
@@ -21,21 +21,21 @@ import type { Partitions } from '../partition/partitions.js';
  * Ratio of pause time to work time. After each chunk, the cleaner pauses for this multiple of the time that the
  * chunk took.
  */
-const CLEANING_RESTS = 2;
+const CLEANER_PAUSE_RATIO = 2;
 /**
  * Maximum size of replaced segments that remain on disk until the next checkpoint. At this limit the cleaner waits.
  */
-const CLEANED_BYTES_MAX = 268_435_456;
+const REPLACED_SEGMENT_BYTES_MAX = 268_435_456;
 /** Interval between checks for free disk space while the cleaner is waiting for it. */
-const CLEANING_ROOM_LOOK_MS = 1_000;
+const CLEANER_SPACE_POLL_MS = 1_000;
 
 /** The broker components that the log cleaner depends on. */
 export interface CleanerContext extends Pick<
-  BrokerParts,
+  BrokerDependencies,
   'clock' | 'journal' | 'transport' | 'decompress' | 'compress' | 'log'
 > {
   readonly self: BrokerId;
-  readonly space: Pick<DiskSpace, 'freeBytes' | 'keptBytes'>;
+  readonly space: Pick<DiskSpace, 'freeBytes' | 'requiredFreeBytes'>;
   state(): ClusterState;
   failed(error: unknown): void;
 }
@@ -63,8 +63,8 @@ export class LogCleaner {
       decompress,
       compress,
       wallMs: () => clock.wallMs(),
-      rest: () => this.#rest(),
-      room: (bytes) => this.#room(bytes),
+      rest: () => this.#throttle(),
+      waitForSpace: (bytes) => this.#waitForSpace(bytes),
     };
   }
 
@@ -82,12 +82,13 @@ export class LogCleaner {
   async #run(): Promise<void> {
     for (;;) {
       await this.#wait(this.#intervalMs);
-      let looks = 0;
+      let checked = 0;
       for (const { topic, group } of [...this.#context.state().byGroup.values()]) {
-        looks += 1;
-        if (looks % LIMITS.retentionLooksMax === 0) await this.#wait(LIMITS.retentionTurnMs);
+        checked += 1;
+        if (checked % LIMITS.retentionBatchPartitionsMax === 0)
+          await this.#wait(LIMITS.retentionBatchDelayMs);
         const topicConfig = this.#context.state().topics.get(topic)?.config;
-        const config = topicConfig && configInForce(topicConfig);
+        const config = topicConfig && effectiveTopicConfig(topicConfig);
         const host = this.#partitions.get(group);
         if (config !== undefined && host !== undefined && isCompacted(config))
           await this.#clean(host, config);
@@ -106,8 +107,8 @@ export class LogCleaner {
     const before = bytesOf(plan.segments);
     this.#workedSinceMs = this.#context.clock.monotonicMs();
     try {
-      const mayDelete = plan.segments.some((segment) => !isRetained(segment, config, nowMs));
-      const deletedTo = mayDelete ? await this.#cleanedEverywhere(host) : asLogIndex(0);
+      const mayDelete = plan.segments.some((segment) => !retainsTombstones(segment, config, nowMs));
+      const deletedTo = mayDelete ? await this.#minCleanedIndex(host) : asLogIndex(0);
       await new CleaningPass(host, config, deletedTo, this.#tools).run(plan);
       const bytes = bytesOf(segmentsUpTo(host, plan.segments.at(-1)?.last ?? last));
       this.#context.log('compacted a partition', { topic, partition, bytesBefore: before, bytes });
@@ -122,14 +123,14 @@ export class LogCleaner {
     }
   }
 
-  #cleanedEverywhere({ group }: PartitionHost): Promise<LogIndex> {
-    return cleanedEverywhere(group, this.#context.self, this.#context.transport);
+  #minCleanedIndex({ group }: PartitionHost): Promise<LogIndex> {
+    return minCleanedIndex(group, this.#context.self, this.#context.transport);
   }
 
   /** Pauses for longer than the cleaner just worked, so that it does not monopolize the disk or the event loop. */
-  async #rest(): Promise<void> {
+  async #throttle(): Promise<void> {
     const workedMs = this.#context.clock.monotonicMs() - this.#workedSinceMs;
-    await this.#wait(workedMs * CLEANING_RESTS);
+    await this.#wait(workedMs * CLEANER_PAUSE_RATIO);
     this.#workedSinceMs = this.#context.clock.monotonicMs();
   }
 
@@ -137,14 +138,14 @@ export class LogCleaner {
    * Waits until there is disk space to rewrite `bytes` bytes. The old and new segments both stay on disk until the
    * next checkpoint.
    */
-  async #room(bytes: number): Promise<void> {
+  async #waitForSpace(bytes: number): Promise<void> {
     const { journal, space } = this.#context;
-    const isLarge = (): boolean => journal.replacedBytes >= CLEANED_BYTES_MAX;
+    const isLarge = (): boolean => journal.replacedBytes >= REPLACED_SEGMENT_BYTES_MAX;
     // The cleaner may use half of the disk reserve, because compaction may be the only way to free space.
-    const isShort = (): boolean => space.freeBytes - bytes < space.keptBytes / 2;
-    while (isLarge() || isShort()) {
-      if (journal.replacedBytes > 0) journal.makeRoom();
-      await this.#wait(CLEANING_ROOM_LOOK_MS);
+    const isLowOnSpace = (): boolean => space.freeBytes - bytes < space.requiredFreeBytes / 2;
+    while (isLarge() || isLowOnSpace()) {
+      if (journal.replacedBytes > 0) journal.reclaimSpace();
+      await this.#wait(CLEANER_SPACE_POLL_MS);
     }
     this.#workedSinceMs = this.#context.clock.monotonicMs();
   }

@@ -4,33 +4,33 @@
  */
 
 import type { ClusterState } from '../../cluster/cluster-state.js';
-import { configInForce, isCompacted } from '../../cluster/topic-config.js';
+import { effectiveTopicConfig, isCompacted } from '../../cluster/topic-config.js';
 import {
   asLogIndex,
   type BrokerId,
   type Entry,
   ENTRY_KIND,
-  type GroupId,
+  type RaftGroupId,
   type LogIndex,
 } from '../../raft/types.js';
 import type { GroupLog } from '../../storage/raft-log/group-log.js';
-import type { FramePlace, Segment } from '../../storage/format/segment.js';
+import type { FrameLocation, Segment } from '../../storage/format/segment.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
 import type { PeerTransport } from '../base/peer-port.js';
-import { DamagedSegmentError } from '../../storage/format/damaged-segment-error.js';
+import { CorruptSegmentError } from '../../storage/format/corrupt-segment-error.js';
 
 /** Timeout for reading entries from another replica to repair a segment. */
-const REPAIR_ANSWER_MS_MAX = 2_000;
+const REPAIR_READ_TIMEOUT_MS = 2_000;
 
 /** The broker components that segment repair depends on. */
 export interface RepairsContext {
   readonly self: BrokerId;
   readonly transport: Pick<PeerTransport, 'readEntries'>;
   /** Returns the local replica of a Raft group, or undefined if this broker has none. */
-  replica(id: GroupId): Replica | undefined;
+  replica(id: RaftGroupId): Replica | undefined;
   /** Returns whether the broker is reachable and runs a release that supports repair requests. */
-  canAsk(broker: BrokerId): boolean;
-  log(message: string, facts: Readonly<Record<string, unknown>>, level: 'warn'): void;
+  canRepairFrom(broker: BrokerId): boolean;
+  log(message: string, fields: Readonly<Record<string, unknown>>, level: 'warn'): void;
 }
 
 /** The local log of a Raft group and the brokers from which it can be repaired. */
@@ -46,7 +46,7 @@ export interface Replica {
 
 /** @param found The Raft group, or its recovered state if the group has not been created yet. */
 export function replicaOf(
-  id: GroupId,
+  id: RaftGroupId,
   { log, raft }: Pick<RaftGroup, 'log'> & Partial<Pick<RaftGroup, 'raft'>>,
   state: ClusterState,
 ): Replica {
@@ -55,13 +55,13 @@ export function replicaOf(
   return {
     log,
     voters: raft?.voters ?? assignment?.replicas ?? [],
-    isCompacted: config !== undefined && isCompacted(configInForce(config)),
+    isCompacted: config !== undefined && isCompacted(effectiveTopicConfig(config)),
   };
 }
 
 export class Repairs {
   readonly #context: RepairsContext;
-  readonly #underWay = new Map<GroupId, Promise<void>>();
+  readonly #inFlight = new Map<RaftGroupId, Promise<void>>();
 
   constructor(context: RepairsContext) {
     this.#context = context;
@@ -71,21 +71,21 @@ export class Repairs {
    * Repairs the range in which a read detected corruption. Each Raft group runs one repair at a time. A concurrent
    * caller waits for that repair and then retries its read.
    *
-   * @throws DamagedSegmentError the original error, if no other replica has the affected entries.
+   * @throws CorruptSegmentError the original error, if no other replica has the affected entries.
    */
-  mend(group: GroupId, damage: DamagedSegmentError): Promise<void> {
-    const underWay = this.#underWay.get(group);
-    if (underWay !== undefined) return underWay;
-    const mending = this.#mend(group, damage).finally(() => this.#underWay.delete(group));
-    this.#underWay.set(group, mending);
-    return mending;
+  repairSegment(group: RaftGroupId, damage: CorruptSegmentError): Promise<void> {
+    const inFlight = this.#inFlight.get(group);
+    if (inFlight !== undefined) return inFlight;
+    const repairing = this.#repairSegment(group, damage).finally(() => this.#inFlight.delete(group));
+    this.#inFlight.set(group, repairing);
+    return repairing;
   }
 
-  async #mend(group: GroupId, damage: DamagedSegmentError): Promise<void> {
+  async #repairSegment(group: RaftGroupId, damage: CorruptSegmentError): Promise<void> {
     const replica = this.#context.replica(group);
     const { segment, place } = damage;
     if (replica?.log.repair === undefined) throw damage;
-    if (place === undefined) await replica.log.repair.samples(segment, segment.first);
+    if (place === undefined) await replica.log.repair.indexEntries(segment, segment.first);
     else await this.entries(replica, segment, place);
     this.#context.log('repaired a corrupt segment', { group, damage: damage.message }, 'warn');
   }
@@ -95,9 +95,13 @@ export class Repairs {
    *
    * @returns The start of the next range, or undefined if the end of the segment was reached or the segment no
    * longer exists.
-   * @throws DamagedSegmentError if no other replica has the affected entries.
+   * @throws CorruptSegmentError if no other replica has the affected entries.
    */
-  async entries(replica: Replica, segment: Segment, place: FramePlace): Promise<FramePlace | undefined> {
+  async entries(
+    replica: Replica,
+    segment: Segment,
+    place: FrameLocation,
+  ): Promise<FrameLocation | undefined> {
     const { repair, stored } = replica.log;
     const mayDiffer = replica.isCompacted === true || stored?.isCleaned === true;
     const fetch = (from: LogIndex) => (mayDiffer ? Promise.resolve([]) : this.#fetch(replica, from));
@@ -107,8 +111,8 @@ export class Repairs {
       // A journal file that serves as a segment also contains other groups' frames, so the corrupt entry's position
       // may be unknown.
       const mayMove = mayDiffer || segment.journal !== undefined;
-      if (!(error instanceof DamagedSegmentError) || !mayMove) throw error;
-      await this.#writeAnew(replica, segment, error);
+      if (!(error instanceof CorruptSegmentError) || !mayMove) throw error;
+      await this.#rewriteSegment(replica, segment, error);
       return undefined;
     }
   }
@@ -117,7 +121,7 @@ export class Repairs {
    * Replaces a whole segment with entries from another replica. Unlike an in-place repair, this works if the
    * entries differ in size.
    */
-  async #writeAnew(replica: Replica, segment: Segment, damage: DamagedSegmentError): Promise<void> {
+  async #rewriteSegment(replica: Replica, segment: Segment, damage: CorruptSegmentError): Promise<void> {
     const { log } = replica;
     const rewrite = log.rewrite([segment]);
     let isDone = false;
@@ -147,9 +151,9 @@ export class Repairs {
     const isOurs = ({ index, term }: Entry, i: number): boolean =>
       index === from + i && index >= log.firstIndex && index <= log.lastIndex && term === log.termAt(index);
     for (const peer of voters) {
-      if (peer === self || !this.#context.canAsk(peer)) continue;
+      if (peer === self || !this.#context.canRepairFrom(peer)) continue;
       const entries = await transport
-        .readEntries(peer, log.group, from, REPAIR_ANSWER_MS_MAX)
+        .readEntries(peer, log.group, from, REPAIR_READ_TIMEOUT_MS)
         .catch(() => []);
       // The peer's log may extend beyond the local log if this broker was offline.
       const end = entries.findIndex((entry, i) => !isOurs(entry, i));

@@ -9,8 +9,8 @@
 
 import type { PartitionAssignment } from '../../cluster/cluster-types.js';
 import type { ClusterState } from '../../cluster/cluster-state.js';
-import { configInForce, deletesOldRecords, UNLIMITED } from '../../cluster/topic-config.js';
-import type { GroupId } from '../../raft/types.js';
+import { effectiveTopicConfig, deletesOldRecords, UNLIMITED } from '../../cluster/topic-config.js';
+import type { RaftGroupId } from '../../raft/types.js';
 import { asOffset, type Offset } from '../../records/offset.js';
 import type { Clock } from '../base/clock.js';
 import { LIMITS } from '../base/limits.js';
@@ -26,7 +26,7 @@ const EXPIRED_GROUPS_MAX = 1_000;
 export interface RetentionContext {
   readonly clock: Clock;
   state(): ClusterState;
-  log(message: string, facts: Readonly<Record<string, unknown>>): void;
+  log(message: string, fields: Readonly<Record<string, unknown>>): void;
 }
 
 export class Retention {
@@ -36,7 +36,7 @@ export class Retention {
   /** The partitions that the current pass has not checked yet. */
   #pass: Iterator<PartitionAssignment> | undefined;
   /** Raft groups with a deletion that is not committed yet. */
-  readonly #deleting = new Set<GroupId>();
+  readonly #deleting = new Set<RaftGroupId>();
   #cancel: (() => void) | undefined;
 
   /**
@@ -64,36 +64,40 @@ export class Retention {
 
   #arm(delayMs: number): void {
     this.#cancel = this.#context.clock.schedule(delayMs, () => {
-      this.#arm(this.#turn() ? this.#intervalMs : LIMITS.retentionTurnMs);
+      this.#arm(this.#checkBatch() ? this.#intervalMs : LIMITS.retentionBatchDelayMs);
     });
   }
 
   /** Checks the next batch of partitions. Returns true if the pass is complete. */
-  #turn(): boolean {
+  #checkBatch(): boolean {
     this.#pass ??= this.#context.state().byGroup.values();
-    for (let looks = 0; looks < LIMITS.retentionLooksMax; looks += 1) {
+    for (let checked = 0; checked < LIMITS.retentionBatchPartitionsMax; checked += 1) {
       if (this.#deleting.size >= RETENTION_DELETIONS_MAX) return false;
       const next = this.#pass.next();
       if (next.done === true) {
         this.#pass = undefined;
         return true;
       }
-      this.#look(next.value);
+      this.#checkPartition(next.value);
     }
     return false;
   }
 
-  #look({ topic, group }: PartitionAssignment): void {
+  #checkPartition({ topic, group }: PartitionAssignment): void {
     const replica = this.#partitions.get(group);
     const nowMs = this.#context.clock.wallMs();
     // Followers also record the time, because they may become the leader later.
-    replica?.log.noteTime(nowMs);
+    replica?.log.recordAppendTime(nowMs);
     const config = this.#context.state().topics.get(topic)?.config;
     if (replica?.leads !== true || config === undefined || this.#deleting.has(group)) return;
-    const inForce = configInForce(config);
-    const { retention_bytes: bytes, retention_ms: ageMs, offsets_retention_ms: quietMs } = inForce;
-    if (quietMs !== UNLIMITED) this.#expireOffsets(replica, nowMs - quietMs);
-    if (this.#deleting.has(group) || !deletesOldRecords(inForce)) return;
+    const effective = effectiveTopicConfig(config);
+    const {
+      retention_bytes: bytes,
+      retention_ms: ageMs,
+      offsets_retention_ms: offsetsRetentionMs,
+    } = effective;
+    if (offsetsRetentionMs !== UNLIMITED) this.#expireOffsets(replica, nowMs - offsetsRetentionMs);
+    if (this.#deleting.has(group) || !deletesOldRecords(effective)) return;
     const before = replica.log.expired({
       bytes: bytes === UNLIMITED ? undefined : bytes,
       sinceMs: ageMs === UNLIMITED ? undefined : nowMs - ageMs,

@@ -6,14 +6,14 @@
 import type { Segment } from '../../storage/format/segment.js';
 import type { Clock } from '../base/clock.js';
 import type { Repairs, Replica } from './repairs.js';
-import { DamagedSegmentError } from '../../storage/format/damaged-segment-error.js';
+import { CorruptSegmentError } from '../../storage/format/corrupt-segment-error.js';
 
 /** Rate at which the scrub reads segments. */
 const SCRUB_BYTES_PER_SECOND = 4_194_304;
 /** Delay between broker startup and the first scrub. */
-export const SCRUB_FIRST_MS = 60_000;
+export const SCRUB_INITIAL_DELAY_MS = 60_000;
 /** Default minimum interval between the starts of consecutive scrubs. */
-const SCRUB_PAUSE_MS = 86_400_000;
+const SCRUB_INTERVAL_MS = 86_400_000;
 
 /** The broker components that the scrub depends on. */
 export interface ScrubContext {
@@ -21,20 +21,20 @@ export interface ScrubContext {
   readonly repairs: Repairs;
   /** Returns all replicas on this broker. */
   replicas(): Iterable<Replica>;
-  log(message: string, facts: Readonly<Record<string, unknown>>, level: 'warn'): void;
+  log(message: string, fields: Readonly<Record<string, unknown>>, level: 'warn'): void;
   failed(error: unknown): void;
 }
 
 export class Scrub {
   readonly #context: ScrubContext;
-  readonly #pauseMs: number;
+  readonly #intervalMs: number;
   #cancel: (() => void) | undefined;
   #isStopped = false;
 
   /** @param intervalMs Minimum interval between the starts of consecutive scrubs. Defaults to one day. */
-  constructor(context: ScrubContext, pauseMs: number = SCRUB_PAUSE_MS) {
+  constructor(context: ScrubContext, intervalMs: number = SCRUB_INTERVAL_MS) {
     this.#context = context;
-    this.#pauseMs = pauseMs;
+    this.#intervalMs = intervalMs;
   }
 
   start(): void {
@@ -50,9 +50,9 @@ export class Scrub {
 
   async #run(): Promise<void> {
     const { clock } = this.#context;
-    await this.#wait(Math.min(SCRUB_FIRST_MS, this.#pauseMs));
+    await this.#wait(Math.min(SCRUB_INITIAL_DELAY_MS, this.#intervalMs));
     for (;;) {
-      const nextMs = clock.monotonicMs() + this.#pauseMs;
+      const nextMs = clock.monotonicMs() + this.#intervalMs;
       for (const replica of [...this.#context.replicas()]) {
         for (const segment of [...(replica.log.stored?.segments ?? [])]) await this.#check(replica, segment);
       }
@@ -63,7 +63,7 @@ export class Scrub {
   async #check(replica: Replica, segment: Segment): Promise<void> {
     try {
       // Skip entries before the start of the log, because other replicas have deleted them too.
-      let place = await replica.log.repair?.samples(segment, replica.log.firstIndex);
+      let place = await replica.log.repair?.indexEntries(segment, replica.log.firstIndex);
       while (place !== undefined && !segment.isRemoved) {
         const next = await this.#context.repairs.entries(replica, segment, place);
         const bytes = (next?.position ?? segment.bytes) - place.position;
@@ -72,7 +72,7 @@ export class Scrub {
       }
     } catch (error) {
       if (segment.isRemoved) return;
-      if (!(error instanceof DamagedSegmentError)) throw error;
+      if (!(error instanceof CorruptSegmentError)) throw error;
       const { message } = error;
       this.#context.log(
         'a segment is corrupt and cannot be repaired because no other replica has the affected entries',

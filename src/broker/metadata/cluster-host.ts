@@ -5,7 +5,7 @@
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { invariant } from '../../base/invariant.js';
-import { ClusterLog, type SnapshotSpacing } from '../../cluster/cluster-log.js';
+import { ClusterLog, type SnapshotPolicy } from '../../cluster/cluster-log.js';
 import type { ClusterChange } from '../../cluster/cluster-types.js';
 import type { ClusterState } from '../../cluster/cluster-state.js';
 import {
@@ -17,7 +17,7 @@ import {
 } from '../../cluster/commands.js';
 import type { Snapshot } from '../../raft/log.js';
 import {
-  asGroupId,
+  asRaftGroupId,
   type BrokerId,
   type Entry,
   ENTRY_KIND,
@@ -25,32 +25,32 @@ import {
   type Term,
 } from '../../raft/types.js';
 import type { Clock } from '../base/clock.js';
-import type { RaftGroup, GroupMachine } from '../multiraft/raft-group.js';
-import { checkSnapshotForm } from '../base/known-forms.js';
+import type { RaftGroup, StateMachine } from '../multiraft/raft-group.js';
+import { checkSnapshotFormat } from '../base/format-checks.js';
 import type { SubmitResult } from '../base/peer-port.js';
 import { append, committed, type Proposal } from '../multiraft/proposals.js';
 
 /** ID of the Raft group that replicates the cluster metadata. */
-export const CLUSTER_GROUP = asGroupId(0);
+export const CLUSTER_GROUP = asRaftGroupId(0);
 
 /** The topic and partition that represent the metadata group in errors. */
 export const CLUSTER_SUBJECT = { topic: '__cluster', partition: 0 } as const;
 
 /** Maximum time that the controller waits for a metadata change to propagate to all live brokers. */
-const SPREAD_WAIT_MS = 500;
+const PROPAGATION_TIMEOUT_MS = 500;
 
 /** An encoded command for the metadata log. */
 export interface EncodedCommand {
   readonly payload: Uint8Array;
   /** Whether to wait until all live brokers have applied the command. */
-  readonly spreads: boolean;
+  readonly requiresPropagation: boolean;
 }
 
 /**
  * Returns whether a command must propagate to all live brokers before the response is sent. It need not if the
  * client's next request does not depend on other brokers having applied it.
  */
-export function spreads({ kind }: ClusterCommand): boolean {
+export function requiresPropagation({ kind }: ClusterCommand): boolean {
   return kind !== 'recordLeadership' && kind !== 'takeProducerIds';
 }
 
@@ -71,18 +71,18 @@ export interface ClusterEvents {
   restored(): void;
 }
 
-export class ClusterHost implements GroupMachine {
+export class ClusterHost implements StateMachine {
   readonly #clock: Clock;
   readonly #log: ClusterLog;
   readonly #events: ClusterEvents;
   /** Result slots by log index. A newer command replaces a command that was lost at the same index. */
   readonly #results = new Map<LogIndex, ResultSlot>();
   readonly #appliedWaiters = new Set<IndexWaiter>();
-  readonly #spreadWaiters = new Set<IndexWaiter>();
+  readonly #propagationWaiters = new Set<IndexWaiter>();
   #group: RaftGroup | undefined;
-  #namedInTerm: Term | undefined;
+  #clusterIdProposedInTerm: Term | undefined;
 
-  constructor(clock: Clock, events: ClusterEvents, spacing?: SnapshotSpacing) {
+  constructor(clock: Clock, events: ClusterEvents, spacing?: SnapshotPolicy) {
     this.#clock = clock;
     this.#log = new ClusterLog(spacing);
     this.#events = events;
@@ -127,7 +127,7 @@ export class ClusterHost implements GroupMachine {
 
   /** @throws UnsupportedFormatError if the snapshot has a format from a newer release. */
   restored(snapshot: Snapshot): void {
-    checkSnapshotForm(CLUSTER_GROUP, snapshot.data);
+    checkSnapshotFormat(CLUSTER_GROUP, snapshot.data);
     this.#log.restored(snapshot);
     this.#events.restored();
     settleUpTo(this.#appliedWaiters, snapshot.index);
@@ -160,18 +160,19 @@ export class ClusterHost implements GroupMachine {
    */
   advanced(): void {
     const { raft } = this.group;
-    if (raft.leadsWithCommit && this.state.clusterId === '' && this.#namedInTerm !== raft.term) {
+    if (raft.leadsWithCommit && this.state.clusterId === '' && this.#clusterIdProposedInTerm !== raft.term) {
       const command = encodeCommand({ kind: 'initCluster', clusterId: this.#clock.newUuid() });
-      if (this.group.propose(ENTRY_KIND.CLUSTER_COMMAND, command).ok) this.#namedInTerm = raft.term;
+      if (this.group.propose(ENTRY_KIND.CLUSTER_COMMAND, command).ok)
+        this.#clusterIdProposedInTerm = raft.term;
     }
-    if (this.#spreadWaiters.size === 0) return;
+    if (this.#propagationWaiters.size === 0) return;
     let known = raft.commitIndex;
     for (const [peer, { commitConfirmed }] of raft.progress) {
       // Learners are ignored because they may lag far behind and clients are not directed to them.
       const counts = raft.isAlive(peer) && raft.voters.includes(peer);
       if (counts && commitConfirmed < known) known = commitConfirmed;
     }
-    settleUpTo(this.#spreadWaiters, known);
+    settleUpTo(this.#propagationWaiters, known);
   }
 
   /**
@@ -180,16 +181,16 @@ export class ClusterHost implements GroupMachine {
    * send its next request to any broker.
    */
   async append(
-    { payload, spreads: isAwaited }: EncodedCommand,
+    { payload, requiresPropagation: isAwaited }: EncodedCommand,
     timeoutMs: number,
-    elsewhere: () => BellwetherError,
+    notLeaderError: () => BellwetherError,
   ): Promise<SubmitResult> {
     const proposal: Proposal = {
       group: this.group,
       subject: CLUSTER_SUBJECT,
       kind: ENTRY_KIND.CLUSTER_COMMAND,
       payload,
-      elsewhere,
+      notLeaderError,
     };
     const deadlineMs = this.#clock.monotonicMs() + timeoutMs;
     const appended = append(proposal);
@@ -201,10 +202,14 @@ export class ClusterHost implements GroupMachine {
       invariant(slot.bytes !== undefined, 'a committed command must have been applied', { index });
       const leftMs = deadlineMs - this.#clock.monotonicMs();
       if (isAwaited) {
-        const spread = this.#reached(this.#spreadWaiters, index, Math.min(SPREAD_WAIT_MS, leftMs));
+        const propagated = this.#reached(
+          this.#propagationWaiters,
+          index,
+          Math.min(PROPAGATION_TIMEOUT_MS, leftMs),
+        );
         // The other brokers may have applied the command already, so schedule a pass to check.
         this.group.wake();
-        await spread;
+        await propagated;
       }
       return { index, result: slot.bytes };
     } finally {

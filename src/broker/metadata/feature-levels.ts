@@ -21,9 +21,9 @@ import type { FeatureLevelOptions } from '../base/broker-options.js';
  * Maximum time that a broker in a new cluster waits for the initial feature level upgrade before it reports that it
  * is serving.
  */
-const FIRST_LEVEL_MS_MAX = 1_000;
+const INITIAL_LEVEL_TIMEOUT_MS = 1_000;
 /** Interval between checks for the initial feature level upgrade of a new cluster. */
-const FIRST_LEVEL_LOOK_MS = 5;
+const INITIAL_LEVEL_POLL_MS = 5;
 /** Backoff before retrying a failed attempt to record the active feature level in the data directory. */
 export const FEATURE_LEVEL_RETRY_MS = 5_000;
 
@@ -47,14 +47,14 @@ export interface Release {
   readonly featureLevel: number;
 }
 
-interface Shown extends Release {
+interface AdvertisedRelease extends Release {
   readonly sinceMs: number;
 }
 
 export class FeatureLevels {
   readonly #context: FeatureLevelsContext;
   readonly #options: FeatureLevelOptions;
-  readonly #shown = new Map<BrokerId, Shown>();
+  readonly #advertised = new Map<BrokerId, AdvertisedRelease>();
   /**
    * Whether the cluster was bootstrapped while this process was running and no broker has advertised a lower
    * feature level.
@@ -62,8 +62,8 @@ export class FeatureLevels {
   #isNewCluster = false;
   #isRaising = false;
   /** Feature level that is recorded in this broker's data directory. */
-  #folderLevel = 0;
-  #marksFolder = false;
+  #directoryLevel = 0;
+  #isUpdatingDirectory = false;
   #retryMs = -Infinity;
 
   constructor(options: FeatureLevelOptions, context: FeatureLevelsContext) {
@@ -83,14 +83,14 @@ export class FeatureLevels {
   /** Returns the release that a broker advertised, or undefined if the broker has not connected yet. */
   of(broker: BrokerId): Release | undefined {
     if (broker === this.#context.self) return { version: this.version, featureLevel: this.own };
-    return this.#shown.get(broker);
+    return this.#advertised.get(broker);
   }
 
   /**
    * Returns whether a broker supports a feature level above the first. The first release lacks some inter-broker
    * RPCs.
    */
-  knowsMoreThanFirst(broker: BrokerId): boolean {
+  isAboveFirstLevel(broker: BrokerId): boolean {
     return (this.of(broker)?.featureLevel ?? FEATURE_LEVEL_FIRST) > FEATURE_LEVEL_FIRST;
   }
 
@@ -99,20 +99,20 @@ export class FeatureLevels {
    */
   start(isNewCluster: boolean): void {
     this.#isNewCluster = isNewCluster;
-    this.#note(this.#context.self, { version: this.version, featureLevel: this.own });
+    this.#record(this.#context.self, { version: this.version, featureLevel: this.own });
   }
 
   /** Records the release and feature level that a peer advertises when it connects. */
-  heard({ broker, version, featureLevel }: PeerIdentity): void {
-    this.#note(broker, { version, featureLevel });
+  recordPeer({ broker, version, featureLevel }: PeerIdentity): void {
+    this.#record(broker, { version, featureLevel });
   }
 
-  #note(broker: BrokerId, { version, featureLevel }: Release): void {
+  #record(broker: BrokerId, { version, featureLevel }: Release): void {
     if (featureLevel < this.own) this.#isNewCluster = false;
-    const known = this.#shown.get(broker);
+    const known = this.#advertised.get(broker);
     if (known?.featureLevel === featureLevel && known.version === version) return;
     const sinceMs = known?.featureLevel === featureLevel ? known.sinceMs : this.#context.clock.monotonicMs();
-    this.#shown.set(broker, { version, featureLevel, sinceMs });
+    this.#advertised.set(broker, { version, featureLevel, sinceMs });
   }
 
   /**
@@ -122,9 +122,9 @@ export class FeatureLevels {
    */
   async settled(): Promise<void> {
     const { clock, state } = this.#context;
-    const deadlineMs = clock.monotonicMs() + FIRST_LEVEL_MS_MAX;
+    const deadlineMs = clock.monotonicMs() + INITIAL_LEVEL_TIMEOUT_MS;
     while (this.#isNewCluster && state().featureLevel < this.own && clock.monotonicMs() < deadlineMs) {
-      await new Promise<void>((resolve) => clock.schedule(FIRST_LEVEL_LOOK_MS, resolve));
+      await new Promise<void>((resolve) => clock.schedule(INITIAL_LEVEL_POLL_MS, resolve));
     }
   }
 
@@ -132,30 +132,31 @@ export class FeatureLevels {
    * Records the active level in the data directory and, on the controller, raises the level if an upgrade is due.
    * Called on each heartbeat tick.
    */
-  look(): void {
-    const inForce = this.#context.state().featureLevel;
-    if (inForce > this.#folderLevel && !this.#marksFolder) void this.#markFolder(inForce);
-    if (inForce >= this.own || this.#isRaising || !this.#context.isController()) return;
-    const next = this.#next(inForce);
+  update(): void {
+    const activeLevel = this.#context.state().featureLevel;
+    if (activeLevel > this.#directoryLevel && !this.#isUpdatingDirectory)
+      void this.#updateDirectory(activeLevel);
+    if (activeLevel >= this.own || this.#isRaising || !this.#context.isController()) return;
+    const next = this.#next(activeLevel);
     if (next !== undefined) void this.#raise(next);
   }
 
   /** Returns the feature level to activate now, or undefined if no upgrade is due. */
-  #next(inForce: number): number | undefined {
+  #next(activeLevel: number): number | undefined {
     const { clock, state, members, isAlive } = this.#context;
     const registered = [...state().brokers.values()].filter(({ status }) => status !== 'JOINING');
     let level = this.own;
     let sinceMs = -Infinity;
     for (const broker of new Set([...registered.map(({ id }) => id), ...members()])) {
-      const shown = this.#shown.get(broker);
+      const advertised = this.#advertised.get(broker);
       // A broker that is down might restart with the previous release.
-      if (shown === undefined || !isAlive(broker)) return undefined;
-      level = Math.min(level, shown.featureLevel);
-      sinceMs = Math.max(sinceMs, shown.sinceMs);
+      if (advertised === undefined || !isAlive(broker)) return undefined;
+      level = Math.min(level, advertised.featureLevel);
+      sinceMs = Math.max(sinceMs, advertised.sinceMs);
     }
     const delayMs = this.#options.featureLevelDelayMs ?? LIMITS.featureLevelDelayMs;
     const isDue = this.#isNewCluster || clock.monotonicMs() >= sinceMs + delayMs;
-    return level > inForce && isDue ? level : undefined;
+    return level > activeLevel && isDue ? level : undefined;
   }
 
   async #raise(level: number): Promise<void> {
@@ -165,17 +166,17 @@ export class FeatureLevels {
     this.#isRaising = false;
   }
 
-  async #markFolder(level: number): Promise<void> {
+  async #updateDirectory(level: number): Promise<void> {
     const nowMs = this.#context.clock.monotonicMs();
     if (nowMs < this.#retryMs) return;
-    this.#marksFolder = true;
+    this.#isUpdatingDirectory = true;
     try {
       await this.#context.raiseFormat?.(level);
-      this.#folderLevel = level;
+      this.#directoryLevel = level;
     } catch {
       // The usual cause is a full disk. A failed disk is detected by the journal.
       this.#retryMs = nowMs + FEATURE_LEVEL_RETRY_MS;
     }
-    this.#marksFolder = false;
+    this.#isUpdatingDirectory = false;
   }
 }

@@ -9,7 +9,7 @@ import {
   CLUSTER_GROUP,
   type ClusterHost,
   type EncodedCommand,
-  spreads,
+  requiresPropagation,
 } from './cluster-host.js';
 import type { LeaderTable } from '../base/leader-table.js';
 import { LIMITS } from '../base/limits.js';
@@ -22,7 +22,7 @@ export interface Submitter {
   readonly cluster: ClusterHost;
   readonly table: LeaderTable;
   readonly transport: PeerTransport;
-  clusterElsewhere(): BellwetherError;
+  notControllerError(): BellwetherError;
 }
 
 /**
@@ -69,14 +69,14 @@ export async function appendCommand(
   const payload = encodeCommand(command);
   for (;;) {
     const leftMs = deadlineMs - clock.monotonicMs();
-    if (leftMs <= 0) throw broker.clusterElsewhere();
+    if (leftMs <= 0) throw broker.notControllerError();
     const leader = await broker.table.waitFor(CLUSTER_GROUP, leftMs, () => true);
-    if (leader === undefined) throw broker.clusterElsewhere();
+    if (leader === undefined) throw broker.notControllerError();
     try {
       const { index, result } = await submitTo(
         broker,
         leader.leader,
-        { payload, spreads: spreads(command) },
+        { payload, requiresPropagation: requiresPropagation(command) },
         deadlineMs - clock.monotonicMs(),
       );
       return { index, result: checkResult(result) };
@@ -101,5 +101,5 @@ function submitTo(
     const request = { group: CLUSTER_GROUP, kind: ENTRY_KIND.CLUSTER_COMMAND, payload };
     return transport.submit(leader, request, timeoutMs);
   }
-  return cluster.append(command, timeoutMs, () => broker.clusterElsewhere());
+  return cluster.append(command, timeoutMs, () => broker.notControllerError());
 }

@@ -3,16 +3,16 @@
  * postponed, its entry is not updated: the group is checked once at the old deadline and then queued again.
  */
 
-import type { GroupId } from '../../raft/types.js';
+import type { RaftGroupId } from '../../raft/types.js';
 
 interface Item {
-  readonly group: GroupId;
+  readonly group: RaftGroupId;
   readonly atMs: number;
 }
 
 export class DeadlineQueue {
   readonly #heap: Item[] = [];
-  readonly #queuedAtMs = new Map<GroupId, number>();
+  readonly #queuedAtMs = new Map<RaftGroupId, number>();
 
   /** The earliest deadline, or Infinity if the queue is empty. */
   get firstMs(): number {
@@ -20,7 +20,7 @@ export class DeadlineQueue {
   }
 
   /** Schedules `group` for `atMs`, unless it is already scheduled for that time or earlier. */
-  note(group: GroupId, atMs: number): void {
+  schedule(group: RaftGroupId, atMs: number): void {
     if (atMs === Infinity || (this.#queuedAtMs.get(group) ?? Infinity) <= atMs) return;
     this.#queuedAtMs.set(group, atMs);
     this.#heap.push({ group, atMs });
@@ -28,8 +28,8 @@ export class DeadlineQueue {
   }
 
   /** Removes and returns up to `max` groups whose deadline has passed, earliest first. */
-  takeDue(nowMs: number, max: number): GroupId[] {
-    const due: GroupId[] = [];
+  takeDue(nowMs: number, max: number): RaftGroupId[] {
+    const due: RaftGroupId[] = [];
     while (this.firstMs <= nowMs && due.length < max) {
       const item = this.#pop();
       if (item === undefined) break;

@@ -18,7 +18,7 @@ import type { LeaderTable } from '../base/leader-table.js';
 export const REPLICA_LAG_MS_MAX = 2_000;
 
 /** The subset of `Broker` that is needed to choose the target of a leadership transfer. */
-interface Standings {
+interface EligibilityContext {
   readonly cluster: { readonly state: ClusterState };
   readonly table: LeaderTable;
   isAlive(broker: BrokerId): boolean;
@@ -28,10 +28,14 @@ interface Standings {
  * Returns whether `target` can take over a Raft group that this broker leads. The target must be a reachable voter
  * with broker status ACTIVE, be in the ISR, and be nearly caught up now.
  */
-export function isFitToLead(standings: Standings, { id, raft }: RaftGroup, target: BrokerId): boolean {
-  const { cluster, table } = standings;
+export function isEligibleLeader(
+  context: EligibilityContext,
+  { id, raft }: RaftGroup,
+  target: BrokerId,
+): boolean {
+  const { cluster, table } = context;
   return (
-    standings.isAlive(target) &&
+    context.isAlive(target) &&
     cluster.state.brokers.get(target)?.status === 'ACTIVE' &&
     raft.voters.includes(target) &&
     raft.isCaughtUp(target) &&
@@ -39,17 +43,17 @@ export function isFitToLead(standings: Standings, { id, raft }: RaftGroup, targe
   );
 }
 
-interface Mark {
+interface FollowerLag {
   /** An earlier last index of the leader's log. A follower that reaches it was caught up as of `grownAtMs`. */
   index: LogIndex;
   /** Time when the leader's log was first seen to extend beyond `index`. Undefined if it has not grown. */
   grownAtMs: number | undefined;
   /** Time when the follower was last known to be caught up. Undefined if it never was. */
-  levelAtMs: number | undefined;
+  caughtUpAtMs: number | undefined;
 }
 
 export class InSyncReplicas {
-  readonly #marks = new Map<BrokerId, Mark>();
+  readonly #marks = new Map<BrokerId, FollowerLag>();
 
   /** Updates and returns the ISR in preference order, including the leader. Call only on the leader. */
   observe(raft: Raft, self: BrokerId, nowMs: number): readonly BrokerId[] {
@@ -64,15 +68,15 @@ export class InSyncReplicas {
     }
     let mark = this.#marks.get(follower);
     if (mark === undefined) {
-      mark = { index: raft.lastIndex, grownAtMs: undefined, levelAtMs: undefined };
+      mark = { index: raft.lastIndex, grownAtMs: undefined, caughtUpAtMs: undefined };
       this.#marks.set(follower, mark);
     }
     if (raft.lastIndex > mark.index) mark.grownAtMs ??= nowMs;
     if (match >= mark.index) {
-      mark.levelAtMs = match >= raft.lastIndex ? nowMs : mark.grownAtMs;
+      mark.caughtUpAtMs = match >= raft.lastIndex ? nowMs : mark.grownAtMs;
       mark.index = raft.lastIndex;
       mark.grownAtMs = undefined;
     }
-    return mark.levelAtMs !== undefined && nowMs - mark.levelAtMs <= REPLICA_LAG_MS_MAX;
+    return mark.caughtUpAtMs !== undefined && nowMs - mark.caughtUpAtMs <= REPLICA_LAG_MS_MAX;
   }
 }

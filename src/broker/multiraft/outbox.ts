@@ -13,7 +13,7 @@ import type {
   TimeoutNow,
   VoteRequest,
 } from '../../raft/messages.js';
-import type { BrokerId, GroupId } from '../../raft/types.js';
+import type { BrokerId, RaftGroupId } from '../../raft/types.js';
 import type { InGroup, LeaderAnnouncement, PeerTransport } from '../base/peer-port.js';
 import type { VoteExchange } from './vote-exchange.js';
 
@@ -56,7 +56,7 @@ export class Outbox {
     this.#snapshots = snapshots;
   }
 
-  add(group: GroupId, message: Message): void {
+  add(group: RaftGroupId, message: Message): void {
     switch (message.kind) {
       case 'installSnapshot':
         if (isLast(message)) this.#snapshots.of({ direction: 'sent' }).add();
@@ -76,7 +76,7 @@ export class Outbox {
         this.#bundle(message.to).votes.push({ group, message });
         break;
       case 'voteReply':
-        this.#votes.answer({ group, message });
+        this.#votes.deliver({ group, message });
         break;
       case 'timeoutNow':
         this.#bundle(message.to).campaigns.push({ group, message });
@@ -101,7 +101,7 @@ export class Outbox {
     this.#bundles.clear();
   }
 
-  #addAppend(group: GroupId, message: Replication): void {
+  #addAppend(group: RaftGroupId, message: Replication): void {
     const bundle = this.#bundle(message.to);
     const bytes = payloadBytes(message);
     if (bundle.appendBytes + bytes > PEER_MESSAGE_BYTES_MAX) this.#flushAppends(message.to, bundle);

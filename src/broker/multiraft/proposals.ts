@@ -7,17 +7,17 @@ import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { EntryKind, LogIndex, Term } from '../../raft/types.js';
 import type { Clock } from '../base/clock.js';
 import type { RaftGroup } from './raft-group.js';
-import { refusedProposal, type Subject } from '../base/errors.js';
+import { proposalRejected, type ErrorSubject } from '../base/errors.js';
 
 /** The Raft group and partition in which a request waits for an entry. */
-export interface Awaited {
+export interface ProposalTarget {
   readonly group: RaftGroup;
-  readonly subject: Subject;
+  readonly subject: ErrorSubject;
   /** Creates the error for a broker that is no longer the leader: NOT_LEADER with a leader hint, or NO_LEADER. */
-  readonly elsewhere: () => BellwetherError;
+  readonly notLeaderError: () => BellwetherError;
 }
 
-export interface Proposal extends Awaited {
+export interface Proposal extends ProposalTarget {
   readonly kind: EntryKind;
   readonly payload: Uint8Array;
 }
@@ -37,7 +37,7 @@ export function append(proposal: Proposal): Appended {
   const { group, kind, payload } = proposal;
   const result = group.propose(kind, payload);
   if (result.ok) return result;
-  throw refusedProposal(result.reason, proposal.subject, proposal.elsewhere);
+  throw proposalRejected(result.reason, proposal.subject, proposal.notLeaderError);
 }
 
 /**
@@ -53,7 +53,7 @@ export function append(proposal: Proposal): Appended {
  */
 export function committed(
   clock: Clock,
-  proposal: Awaited,
+  proposal: ProposalTarget,
   { index, term }: Appended,
   timeoutMs: number,
 ): Promise<number | undefined> {
@@ -62,7 +62,7 @@ export function committed(
       cancel();
       if (verdict === 'committed') resolve(durableMs);
       else if (verdict === 'dropped') reject(leadershipLost(proposal.subject, {}));
-      else reject(proposal.elsewhere());
+      else reject(proposal.notLeaderError());
     });
     const cancel = clock.schedule(timeoutMs, () => {
       stop();
@@ -79,7 +79,7 @@ export function committed(
  */
 export function durable(
   clock: Clock,
-  proposal: Awaited,
+  proposal: ProposalTarget,
   { index, term }: Appended,
   timeoutMs: number,
 ): Promise<void> {
@@ -97,7 +97,7 @@ export function durable(
   });
 }
 
-function commitTimeout({ group, subject }: Awaited, timeoutMs: number): BellwetherError {
+function commitTimeout({ group, subject }: ProposalTarget, timeoutMs: number): BellwetherError {
   const { topic, partition } = subject;
   const metadata = { topic, partition: String(partition), timeout_ms: String(Math.round(timeoutMs)) };
   if (group.raft.role !== 'leader') return leadershipLost(subject, metadata);
@@ -110,7 +110,7 @@ function commitTimeout({ group, subject }: Awaited, timeoutMs: number): Bellweth
 
 /** Creates the error for an appended write whose outcome this broker can no longer determine. */
 export function leadershipLost(
-  { topic, partition }: Subject,
+  { topic, partition }: ErrorSubject,
   metadata: Readonly<Record<string, string>>,
 ): BellwetherError {
   return new BellwetherError(

@@ -3,14 +3,14 @@
 import { DEFAULT_RAFT_TUNING, type RaftTuning } from '../../raft/config.js';
 import type { EntrySource, LogObserver } from '../../raft/log.js';
 import { Raft } from '../../raft/raft.js';
-import { asLogIndex, type BrokerId, type GroupId, type LogIndex } from '../../raft/types.js';
+import { asLogIndex, type BrokerId, type RaftGroupId, type LogIndex } from '../../raft/types.js';
 import type { GroupLog } from '../../storage/raft-log/group-log.js';
 import type { RecoveredGroup } from '../../storage/journal/journal-replay.js';
 import type { Journal } from '../../storage/journal/journal.js';
 import type { Clock } from '../base/clock.js';
-import { RaftGroup, type GroupMachine } from './raft-group.js';
+import { RaftGroup, type StateMachine } from './raft-group.js';
 import type { RaftFactory } from '../base/broker-options.js';
-import { DamagedSegmentError } from '../../storage/format/damaged-segment-error.js';
+import { CorruptSegmentError } from '../../storage/format/corrupt-segment-error.js';
 
 /** Number of bytes to read at a time when replaying the log into a state machine. */
 const REPLAY_CHUNK_BYTES = 4_194_304;
@@ -21,8 +21,8 @@ export interface GroupSpec {
   /** Log index that the replica must reach before it may vote. See `RaftConfig`. */
   readonly votesFrom: LogIndex;
   /** The voter that leads term 1 without an election. See `RaftConfig`. */
-  readonly founder?: BrokerId | undefined;
-  readonly machine: GroupMachine;
+  readonly initialLeader?: BrokerId | undefined;
+  readonly machine: StateMachine;
   /**
    * Whether to persist the commit index even if there are no entries to write. Intended for Raft groups with few
    * writes.
@@ -35,7 +35,7 @@ export class RaftGroupFactory {
   readonly #clock: Clock;
   readonly #journal: Journal;
   /** Recovered state of the Raft groups that have not been created yet. */
-  readonly #recovered: Map<GroupId, RecoveredGroup>;
+  readonly #recovered: Map<RaftGroupId, RecoveredGroup>;
   readonly #tuning: RaftTuning;
   readonly #newRaft: RaftFactory;
   readonly #mayLead: () => boolean;
@@ -46,7 +46,7 @@ export class RaftGroupFactory {
     parts: {
       readonly clock: Clock;
       readonly journal: Journal;
-      readonly recovered: ReadonlyMap<GroupId, RecoveredGroup>;
+      readonly recovered: ReadonlyMap<RaftGroupId, RecoveredGroup>;
       readonly newRaft?: RaftFactory | undefined;
     },
     tuning: Partial<RaftTuning> | undefined,
@@ -62,23 +62,26 @@ export class RaftGroupFactory {
   }
 
   /** Recovered state of the Raft groups that have not been created since startup. */
-  get unclaimed(): ReadonlyMap<GroupId, RecoveredGroup> {
+  get unclaimed(): ReadonlyMap<RaftGroupId, RecoveredGroup> {
     return this.#recovered;
   }
 
   /**
    * Discards the recovered state of a Raft group that will not be created. Returns false if there is no such state.
    */
-  forget(id: GroupId): boolean {
+  forget(id: RaftGroupId): boolean {
     return this.#recovered.delete(id);
   }
 
   /**
    * Creates a Raft group and replays its recovered log into the state machine.
    *
-   * @throws DamagedSegmentError if the log must be repaired first. The call can be retried after the repair.
+   * @throws CorruptSegmentError if the log must be repaired first. The call can be retried after the repair.
    */
-  create(id: GroupId, { voters, votesFrom, founder, machine, persistCommit }: GroupSpec): RaftGroup {
+  create(
+    id: RaftGroupId,
+    { voters, votesFrom, initialLeader, machine, persistCommit }: GroupSpec,
+  ): RaftGroup {
     const recovered = this.#recovered.get(id);
     const log = recovered?.log ?? this.#journal.createGroupLog(id);
     if (log.snapshot !== undefined) machine.restored(log.snapshot);
@@ -92,7 +95,7 @@ export class RaftGroupFactory {
         id: this.#self,
         voters,
         votesFrom,
-        founder,
+        initialLeader,
         persistCommit,
         tuning: this.#tuning,
         mayLead: this.#mayLead,
@@ -113,7 +116,7 @@ function sourceOf(log: GroupLog): EntrySource {
       try {
         return log.entries(from, to, bytesMax);
       } catch (error) {
-        if (error instanceof DamagedSegmentError) return [];
+        if (error instanceof CorruptSegmentError) return [];
         throw error;
       }
     },

@@ -9,14 +9,14 @@ import type { LogObserver, Snapshot } from '../../raft/log.js';
 import type { Message } from '../../raft/messages.js';
 import type { ProposeResult } from '../../raft/leader.js';
 import type { Raft } from '../../raft/raft.js';
-import type { ReadRefusal } from '../../raft/reads.js';
+import type { ReadRejection } from '../../raft/reads.js';
 import type { Ready } from '../../raft/ready.js';
 import type { ReadId } from '../../raft/state.js';
 import {
   asLogIndex,
   ENTRY_KIND,
   type EntryKind,
-  type GroupId,
+  type RaftGroupId,
   type LogIndex,
   type Term,
 } from '../../raft/types.js';
@@ -26,7 +26,7 @@ import type { MachineState } from '../../storage/segments/stored-group.js';
 import type { Outbox } from './outbox.js';
 
 /** The state machine of a Raft group. */
-export interface GroupMachine extends LogObserver {
+export interface StateMachine extends LogObserver {
   /** Applies the entries up to `index`, which are now committed. Called with increasing indexes. */
   committedTo(index: LogIndex): void;
   /** Returns the highest committed index up to which a snapshot may replace the log, or 0 if there is none. */
@@ -56,26 +56,26 @@ export interface GroupMachine extends LogObserver {
  * The outcome of a proposed entry: it was committed, another entry was committed at its index, or the replica was
  * removed before the outcome was known.
  */
-export type CommitVerdict = 'committed' | 'superseded' | 'dropped';
+export type CommitOutcome = 'committed' | 'superseded' | 'dropped';
 
 /**
  * The outcome of a linearizable read: either it may be served from the current state machine, or the replica lost
  * leadership before a quorum confirmed the read.
  */
-export type ReadVerdict = 'confirmed' | 'refused';
+export type ReadOutcome = 'confirmed' | 'refused';
 
 /**
  * The result of requesting a linearizable read: a handle that cancels the wait, or the reason for the rejection.
  */
 export type ReadTicket =
   | { readonly ok: true; stop(): void }
-  | { readonly ok: false; readonly reason: ReadRefusal };
+  | { readonly ok: false; readonly reason: ReadRejection };
 
 interface CommitWaiter {
   readonly term: Term;
   /** Time at which the entry became durable on this replica. Undefined until then. */
   durableMs: number | undefined;
-  settle(verdict: CommitVerdict, durableMs: number | undefined): void;
+  settle(outcome: CommitOutcome, durableMs: number | undefined): void;
 }
 
 interface Unsent {
@@ -92,12 +92,12 @@ interface Write {
 }
 
 export class RaftGroup {
-  readonly id: GroupId;
+  readonly id: RaftGroupId;
   readonly raft: Raft;
   readonly log: GroupLog;
   /** Time of the last append to the log, not counting the no-op entry that starts a term. */
   writtenMs = -Infinity;
-  readonly #machine: GroupMachine;
+  readonly #machine: StateMachine;
   /** Messages that must not be sent until a write is durable, in write order. */
   #unsent: Unsent[] = [];
   #writes: Write[] = [];
@@ -107,13 +107,13 @@ export class RaftGroup {
   #wake: () => void = () => undefined;
   readonly #commitWaiters = new Map<LogIndex, Set<CommitWaiter>>();
   readonly #durableWaiters = new Map<LogIndex, Set<() => void>>();
-  readonly #readWaiters = new Map<ReadId, (verdict: ReadVerdict) => void>();
+  readonly #readWaiters = new Map<ReadId, (outcome: ReadOutcome) => void>();
 
   /**
    * @param appliedIndex Last index that the state machine has already applied, if it was loaded from a checkpoint
    * newer than the log's snapshot.
    */
-  constructor(id: GroupId, raft: Raft, log: GroupLog, machine: GroupMachine, appliedIndex = 0) {
+  constructor(id: RaftGroupId, raft: Raft, log: GroupLog, machine: StateMachine, appliedIndex = 0) {
     this.id = id;
     this.raft = raft;
     this.log = log;
@@ -174,7 +174,7 @@ export class RaftGroup {
    * Requests a linearizable read and calls `settle` in the ready loop pass that decides it. If the read is
    * confirmed, the state machine includes every write that was acknowledged before this call.
    */
-  requestRead(settle: (verdict: ReadVerdict) => void): ReadTicket {
+  requestRead(settle: (outcome: ReadOutcome) => void): ReadTicket {
     const asked = this.raft.requestRead();
     if (!asked.ok) return asked;
     this.#readWaiters.set(asked.id, settle);
@@ -250,7 +250,7 @@ export class RaftGroup {
     this.raft.persisted(nowMs, this.#persistedSequence);
     this.#sendDurable(outbox);
     const { durableIndex } = this.raft;
-    if (this.#commitWaiters.size > 0) this.#noteDurable(nowMs, before, durableIndex);
+    if (this.#commitWaiters.size > 0) this.#recordDurableTime(nowMs, before, durableIndex);
     for (const [index, waiters] of this.#durableWaiters) {
       if (index > durableIndex) continue;
       this.#durableWaiters.delete(index);
@@ -258,7 +258,7 @@ export class RaftGroup {
     }
   }
 
-  #noteDurable(nowMs: number, before: LogIndex, durableIndex: LogIndex): void {
+  #recordDurableTime(nowMs: number, before: LogIndex, durableIndex: LogIndex): void {
     for (let index = before + 1; index <= durableIndex; index++) {
       for (const waiter of this.#commitWaiters.get(asLogIndex(index)) ?? []) waiter.durableMs = nowMs;
     }
@@ -305,20 +305,20 @@ export class RaftGroup {
     if (done > 0) this.#unsent = this.#unsent.slice(done);
   }
 
-  #settleReads({ confirmedReads, refusedReads }: Ready): void {
+  #settleReads({ confirmedReads, rejectedReads }: Ready): void {
     for (const { id, index } of confirmedReads) {
       invariant(index <= this.#appliedIndex, 'the index of a confirmed read must already be applied (I18)', {
         index,
       });
       this.#settleRead(id, 'confirmed');
     }
-    for (const id of refusedReads) this.#settleRead(id, 'refused');
+    for (const id of rejectedReads) this.#settleRead(id, 'refused');
   }
 
-  #settleRead(id: ReadId, verdict: ReadVerdict): void {
+  #settleRead(id: ReadId, outcome: ReadOutcome): void {
     const settle = this.#readWaiters.get(id);
     this.#readWaiters.delete(id);
-    settle?.(verdict);
+    settle?.(outcome);
   }
 
   #apply(commitIndex: LogIndex): void {

@@ -3,13 +3,13 @@
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Clock } from '../base/clock.js';
 import type { RaftGroup } from './raft-group.js';
-import { readTimedOut, refusedRead, type Subject } from '../base/errors.js';
+import { readTimedOut, readRejected, type ErrorSubject } from '../base/errors.js';
 
 export interface Read {
   readonly group: RaftGroup;
-  readonly subject: Subject;
+  readonly subject: ErrorSubject;
   /** Creates the error for a broker that is no longer the leader: NOT_LEADER with a leader hint, or NO_LEADER. */
-  readonly elsewhere: () => BellwetherError;
+  readonly notLeaderError: () => BellwetherError;
 }
 
 /**
@@ -20,20 +20,20 @@ export interface Read {
  * confirms it; NOT_ENOUGH_REPLICAS; TOO_MANY_READS; REQUEST_TIMEOUT after `timeoutMs`.
  */
 export function confirmed(clock: Clock, read: Read, timeoutMs: number): Promise<void> {
-  const { group, subject, elsewhere } = read;
+  const { group, subject, notLeaderError } = read;
   return new Promise((resolve, reject) => {
     const ticket = group.requestRead((verdict) => {
       cancel();
       if (verdict === 'confirmed') resolve();
-      else reject(elsewhere());
+      else reject(notLeaderError());
     });
     if (!ticket.ok) {
-      reject(refusedRead(ticket.reason, subject, elsewhere));
+      reject(readRejected(ticket.reason, subject, notLeaderError));
       return;
     }
     const cancel = clock.schedule(timeoutMs, () => {
       ticket.stop();
-      reject(group.raft.role === 'leader' ? readTimedOut(subject, timeoutMs) : elsewhere());
+      reject(group.raft.role === 'leader' ? readTimedOut(subject, timeoutMs) : notLeaderError());
     });
   });
 }

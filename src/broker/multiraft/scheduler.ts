@@ -3,13 +3,13 @@
  * combines their writes into one journal write, and batches their messages by peer. Idle groups cost nothing.
  */
 
-import type { GroupId } from '../../raft/types.js';
+import type { RaftGroupId } from '../../raft/types.js';
 import type { Journal, JournalWrite } from '../../storage/journal/journal.js';
 import type { Clock } from '../base/clock.js';
 import { DeadlineQueue } from './deadline-queue.js';
 import type { RaftGroup } from './raft-group.js';
 import type { Outbox } from './outbox.js';
-import type { DamagedSegmentError } from '../../storage/format/damaged-segment-error.js';
+import type { CorruptSegmentError } from '../../storage/format/corrupt-segment-error.js';
 
 /** Time without writes after which the broker is considered idle. */
 const IDLE_AFTER_MS = 2_000;
@@ -21,17 +21,17 @@ const ELECTION_LAG_MS_MAX = 200;
  * If a ready loop pass is requested less than this long after the previous one, it is deferred until pending I/O
  * has been processed.
  */
-export const REST_MS = 0.1;
+export const PASS_BATCHING_WINDOW_MS = 0.1;
 /**
  * Maximum number of Raft groups that the ready loop processes in one event loop iteration. Larger batches would
  * delay heartbeats for so long that peers would suspect this broker.
  */
-const GROUPS_PER_TURN_MAX = 256;
+const GROUPS_PER_PASS_MAX = 256;
 /** Delay before each ready loop pass under heavy load, so that each pass handles a larger batch of input. */
-const HEAVY_PASS_MS = 4;
+const HEAVY_LOAD_PASS_DELAY_MS = 4;
 
 /** The subset of `Journal` that the ready loop depends on. */
-type WrittenTo = Pick<Journal, 'listen' | 'submit'>;
+type SchedulerJournal = Pick<Journal, 'listen' | 'submit'>;
 
 interface Submitted {
   readonly journalSequence: number;
@@ -40,7 +40,7 @@ interface Submitted {
 }
 
 /** First feature level at which journal files may be adopted as segments (see src/base/feature-level.ts). */
-const KEPT_FILES_LEVEL = 2;
+const ADOPTED_FILES_FEATURE_LEVEL = 2;
 
 export interface SchedulerEvents {
   /**
@@ -53,31 +53,31 @@ export interface SchedulerEvents {
   /** Returns the cluster's active feature level. */
   featureLevel(): number;
   /** Repairs a corrupt segment on behalf of the journal. See `JournalListener`. */
-  mend(group: GroupId, damage: DamagedSegmentError): Promise<void>;
+  repairSegment(group: RaftGroupId, corruption: CorruptSegmentError): Promise<void>;
   /** Called when the disk fails or an invariant is violated. The ready loop has stopped at that point. */
   failed(error: unknown): void;
 }
 
 export class Scheduler {
   readonly #clock: Clock;
-  readonly #journal: WrittenTo;
+  readonly #journal: SchedulerJournal;
   readonly #outbox: Outbox;
   readonly #events: SchedulerEvents;
-  readonly #groups = new Map<GroupId, RaftGroup>();
+  readonly #groups = new Map<RaftGroupId, RaftGroup>();
   readonly #deadlines = new DeadlineQueue();
   #ready = new Set<RaftGroup>();
   #submitted: Submitted[] = [];
   /** Journal writes that are not part of any group's `Ready`, such as the deletion of a Raft group. */
   #extraWrites: JournalWrite[] = [];
-  #passPlanned = false;
+  #passScheduled = false;
   /** Time at which the last pass was scheduled. */
-  #plannedMs = -Infinity;
+  #scheduledMs = -Infinity;
   #stopped = false;
   #timerMs = Infinity;
   #lastWriteMs = -Infinity;
   #cancelTimer: (() => void) | undefined;
 
-  constructor(clock: Clock, journal: WrittenTo, outbox: Outbox, events: SchedulerEvents) {
+  constructor(clock: Clock, journal: SchedulerJournal, outbox: Outbox, events: SchedulerEvents) {
     this.#clock = clock;
     this.#journal = journal;
     this.#outbox = outbox;
@@ -91,15 +91,16 @@ export class Scheduler {
       onFailed: (error) => {
         this.#fail(error);
       },
-      mend: (group, damage) => this.#events.mend(group, damage),
+      repairSegment: (group, corruption) => this.#events.repairSegment(group, corruption),
       machineState: (group) => this.#groups.get(group)?.machineState(),
       segmentBytes: (group) => this.#groups.get(group)?.segmentBytes,
       mayKeepFiles: (group) =>
-        this.#events.featureLevel() >= KEPT_FILES_LEVEL && this.#groups.get(group)?.mayKeepFiles === true,
+        this.#events.featureLevel() >= ADOPTED_FILES_FEATURE_LEVEL &&
+        this.#groups.get(group)?.mayKeepFiles === true,
     });
   }
 
-  get groups(): ReadonlyMap<GroupId, RaftGroup> {
+  get groups(): ReadonlyMap<RaftGroupId, RaftGroup> {
     return this.#groups;
   }
 
@@ -117,29 +118,29 @@ export class Scheduler {
     this.#groups.set(group.id, group);
     group.drivenBy(() => {
       this.#ready.add(group);
-      this.#plan();
+      this.#schedulePass();
     });
     group.wake();
   }
 
   /** Deletes a Raft group and all its data on disk. The group does not have to be running. */
-  remove(id: GroupId): void {
+  remove(id: RaftGroupId): void {
     const group = this.#groups.get(id);
     if (group !== undefined) this.#ready.delete(group);
     this.#groups.delete(id);
     this.#extraWrites.push({ kind: 'dropGroup', group: id });
-    this.#plan();
+    this.#schedulePass();
   }
 
   /** Stops driving a Raft group but retains its data on disk. */
-  leave(group: RaftGroup): void {
+  detach(group: RaftGroup): void {
     this.#ready.delete(group);
     this.#groups.delete(group.id);
   }
 
   /** Schedules a pass to send the messages in the outbox. */
   wakeOutbox(): void {
-    this.#plan();
+    this.#schedulePass();
   }
 
   stop(): void {
@@ -147,26 +148,26 @@ export class Scheduler {
     this.#cancelTimer?.();
   }
 
-  #plan(): void {
-    if (this.#passPlanned || this.#stopped) return;
-    this.#passPlanned = true;
+  #schedulePass(): void {
+    if (this.#passScheduled || this.#stopped) return;
+    this.#passScheduled = true;
     const pass = (): void => {
-      this.#passPlanned = false;
+      this.#passScheduled = false;
       this.#guarded(() => {
         this.#pass();
       });
     };
     const nowMs = this.#clock.monotonicMs();
     if (this.#events.isHeavy()) {
-      this.#clock.schedule(HEAVY_PASS_MS, pass);
+      this.#clock.schedule(HEAVY_LOAD_PASS_DELAY_MS, pass);
       return;
     }
-    const hasRested = nowMs - this.#plannedMs >= REST_MS;
-    this.#plannedMs = nowMs;
+    const wasIdle = nowMs - this.#scheduledMs >= PASS_BATCHING_WINDOW_MS;
+    this.#scheduledMs = nowMs;
     // If no write is in flight and the loop was idle, run the pass right away; input that arrives during this write
     // joins the next one. Deferring would add one event loop iteration here and another before the socket writes,
     // which is a large part of the latency of a single record.
-    if (hasRested && this.#submitted.length === 0) this.#clock.soon(pass);
+    if (wasIdle && this.#submitted.length === 0) this.#clock.soon(pass);
     else this.#clock.defer(pass);
   }
 
@@ -195,7 +196,7 @@ export class Scheduler {
       if (this.#groups.get(group.id) !== group) continue;
       const write = group.collect(nowMs, writes, this.#outbox);
       if (write !== undefined) wrote.push({ group, raftSequence: write.raftSequence });
-      this.#deadlines.note(group.id, group.raft.deadlineMs);
+      this.#deadlines.schedule(group.id, group.raft.deadlineMs);
       this.#events.groupAdvanced(group);
     }
     if (writes.length > 0) {
@@ -208,18 +209,18 @@ export class Scheduler {
     this.#submitExtra();
     this.#outbox.flush();
     this.#armTimer(nowMs);
-    if (this.#ready.size > 0) this.#plan();
+    if (this.#ready.size > 0) this.#schedulePass();
   }
 
   #takeReady(): Iterable<RaftGroup> {
     const ready = this.#ready;
-    if (ready.size <= GROUPS_PER_TURN_MAX) {
+    if (ready.size <= GROUPS_PER_PASS_MAX) {
       this.#ready = new Set();
       return ready;
     }
     const taken: RaftGroup[] = [];
     for (const group of ready) {
-      if (taken.length === GROUPS_PER_TURN_MAX) break;
+      if (taken.length === GROUPS_PER_PASS_MAX) break;
       taken.push(group);
       ready.delete(group);
     }
@@ -279,7 +280,7 @@ export class Scheduler {
    */
   #tickDue(lateMs: number): void {
     const nowMs = this.#clock.monotonicMs();
-    for (const id of this.#deadlines.takeDue(nowMs, GROUPS_PER_TURN_MAX)) {
+    for (const id of this.#deadlines.takeDue(nowMs, GROUPS_PER_PASS_MAX)) {
       const group = this.#groups.get(id);
       if (group === undefined) continue;
       const { role, deadlineMs } = group.raft;
@@ -291,7 +292,7 @@ export class Scheduler {
         overdueMs >= 0 &&
         overdueMs < ELECTION_LAG_MS_MAX
       ) {
-        this.#deadlines.note(id, nowMs + Math.min(lateMs, ELECTION_LAG_MS_MAX));
+        this.#deadlines.schedule(id, nowMs + Math.min(lateMs, ELECTION_LAG_MS_MAX));
         continue;
       }
       group.raft.tick(nowMs);

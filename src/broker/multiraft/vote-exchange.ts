@@ -9,11 +9,11 @@ import type { Clock } from '../base/clock.js';
 import { LIMITS } from '../base/limits.js';
 import type { InGroup } from '../base/peer-port.js';
 
-type Answer = (reply: InGroup<VoteReply>) => void;
+type ReplyHandler = (reply: InGroup<VoteReply>) => void;
 
 export class VoteExchange {
   readonly #clock: Clock;
-  readonly #waiting = new Map<string, Set<Answer>>();
+  readonly #waiting = new Map<string, Set<ReplyHandler>>();
   readonly #open = new Set<() => void>();
 
   constructor(clock: Clock) {
@@ -48,11 +48,11 @@ export class VoteExchange {
   }
 
   /** Delivers a vote response to the request that is waiting for it, if any. */
-  answer(reply: InGroup<VoteReply>): void {
+  deliver(reply: InGroup<VoteReply>): void {
     const key = replyKey(reply);
     const waiting = this.#waiting.get(key);
     this.#waiting.delete(key);
-    for (const answer of waiting ?? []) answer(reply);
+    for (const deliver of waiting ?? []) deliver(reply);
   }
 
   /** Completes all pending requests with the responses received so far. Called when the broker stops. */
@@ -60,12 +60,12 @@ export class VoteExchange {
     for (const finish of [...this.#open]) finish();
   }
 
-  #wait(key: string, answer: Answer): () => void {
+  #wait(key: string, deliver: ReplyHandler): () => void {
     const waiting = this.#waiting.get(key) ?? new Set();
-    waiting.add(answer);
+    waiting.add(deliver);
     this.#waiting.set(key, waiting);
     return () => {
-      waiting.delete(answer);
+      waiting.delete(deliver);
       if (waiting.size === 0 && this.#waiting.get(key) === waiting) this.#waiting.delete(key);
     };
   }

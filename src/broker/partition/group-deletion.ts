@@ -5,7 +5,7 @@
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { GroupRegistry } from '../../groups/group-registry.js';
-import type { GroupId } from '../../raft/types.js';
+import type { RaftGroupId } from '../../raft/types.js';
 import type { RequestedCommit } from './offset-commits.js';
 
 /**
@@ -16,7 +16,7 @@ import type { RequestedCommit } from './offset-commits.js';
  */
 export function checkNoMembers(
   groups: GroupRegistry,
-  partition: GroupId,
+  partition: RaftGroupId,
   { group, deletes = false }: Pick<RequestedCommit, 'group' | 'deletes'>,
 ): void {
   if (!deletes || !groups.hasMembers(partition, group)) return;

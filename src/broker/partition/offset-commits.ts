@@ -5,11 +5,11 @@
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { encodeOffsetCommit, type OffsetCommit } from '../../log/offset-commit.js';
-import type { CommitSettlement } from '../../log/consumer-group-offset.js';
+import type { OffsetCommitResult } from '../../log/consumer-group-offset.js';
 import { ENTRY_KIND, type LogIndex } from '../../raft/types.js';
 import type { Clock } from '../base/clock.js';
 import { append, committed, leadershipLost, type Proposal } from '../multiraft/proposals.js';
-import type { Subject } from '../base/errors.js';
+import type { ErrorSubject } from '../base/errors.js';
 
 /** An offset commit request. The leader assigns the commit time, except that a deletion may specify its own. */
 export type RequestedCommit = Omit<OffsetCommit, 'committedAtMs'> &
@@ -17,7 +17,7 @@ export type RequestedCommit = Omit<OffsetCommit, 'committedAtMs'> &
 
 /** Receives the result of an offset commit that this broker proposed. */
 interface Slot {
-  settlement: CommitSettlement | undefined;
+  settlement: OffsetCommitResult | undefined;
 }
 
 export class OffsetCommits {
@@ -30,7 +30,7 @@ export class OffsetCommits {
   }
 
   /** Receives the result of every applied offset commit, including those that other brokers proposed. */
-  readonly settled = (settlement: CommitSettlement): void => {
+  readonly settled = (settlement: OffsetCommitResult): void => {
     const slot = this.#slots.get(settlement.index);
     if (slot !== undefined) slot.settlement = settlement;
   };
@@ -68,7 +68,11 @@ export class OffsetCommits {
   }
 }
 
-function fenced({ topic, partition }: Subject, commit: RequestedCommit, stored: number): BellwetherError {
+function fenced(
+  { topic, partition }: ErrorSubject,
+  commit: RequestedCommit,
+  stored: number,
+): BellwetherError {
   const { group, generation, claim } = commit;
   const given = generation === undefined ? 'without a generation' : `with generation ${String(generation)}`;
   return new BellwetherError(

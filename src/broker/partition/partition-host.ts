@@ -6,7 +6,7 @@ import type { TopicConfig } from '../../cluster/topic-config.js';
 import { encodeDeleteRecords } from '../../log/delete-records.js';
 import type { ConsumerGroupOffset } from '../../log/consumer-group-offset.js';
 import { PartitionLog } from '../../log/partition-log.js';
-import type { SequenceVerdict } from '../../log/producer-state.js';
+import type { SequenceCheckResult } from '../../log/producer-state.js';
 import type { WriteTimes } from '../../metrics/write-phases.js';
 import type { Snapshot } from '../../raft/log.js';
 import { type Entry, ENTRY_KIND, type LogIndex } from '../../raft/types.js';
@@ -16,14 +16,14 @@ import { asOffset, type Offset } from '../../records/offset.js';
 import type { MachineState } from '../../storage/segments/stored-group.js';
 import type { Decompress } from '../base/broker-options.js';
 import type { Clock } from '../base/clock.js';
-import type { RaftGroup, GroupMachine } from '../multiraft/raft-group.js';
-import { checkSnapshotForm } from '../base/known-forms.js';
+import type { RaftGroup, StateMachine } from '../multiraft/raft-group.js';
+import { checkSnapshotFormat } from '../base/format-checks.js';
 import { OffsetCommits, type RequestedCommit } from './offset-commits.js';
 import { OffsetPolls } from './offset-polls.js';
-import { append, type Awaited, committed, durable, type Proposal } from '../multiraft/proposals.js';
+import { append, type ProposalTarget, committed, durable, type Proposal } from '../multiraft/proposals.js';
 import { readBatches, readFirstAtTime } from './read-batches.js';
 import { confirmed, type Read } from '../multiraft/reads.js';
-import { offsetOutOfRange, refusedSequence, tooManyConsumerGroups } from '../base/errors.js';
+import { offsetOutOfRange, sequenceRejected, tooManyConsumerGroups } from '../base/errors.js';
 
 /**
  * Maximum size of the committed offsets stored in one partition, enough for about 500,000 consumer groups. At this
@@ -62,17 +62,17 @@ export interface Fetched {
   readonly logStartOffset: Offset;
 }
 
-type Duplicate = Extract<SequenceVerdict, { readonly kind: 'duplicate' }>;
-type Refusal = Extract<SequenceVerdict, { readonly kind: 'outOfOrder' | 'fenced' }>;
+type Duplicate = Extract<SequenceCheckResult, { readonly kind: 'duplicate' }>;
+type SequenceRejection = Extract<SequenceCheckResult, { readonly kind: 'outOfOrder' | 'fenced' }>;
 
-export class PartitionHost implements GroupMachine {
+export class PartitionHost implements StateMachine {
   /** The partition's replica assignment in the current cluster metadata. */
   assignment: PartitionAssignment;
   readonly log = new PartitionLog();
   readonly #clock: Clock;
   readonly #commits: OffsetCommits;
   readonly #polls: OffsetPolls;
-  readonly #elsewhere: () => BellwetherError;
+  readonly #notLeaderError: () => BellwetherError;
   readonly #config: () => TopicConfig;
   #group: RaftGroup | undefined;
   #isDropped = false;
@@ -80,13 +80,13 @@ export class PartitionHost implements GroupMachine {
   constructor(
     assignment: PartitionAssignment,
     clock: Clock,
-    elsewhere: () => BellwetherError,
+    notLeaderError: () => BellwetherError,
     config: () => TopicConfig,
   ) {
     this.assignment = assignment;
     this.#clock = clock;
     this.#commits = new OffsetCommits(clock);
-    this.#elsewhere = elsewhere;
+    this.#notLeaderError = notLeaderError;
     this.#config = config;
     this.#polls = new OffsetPolls(clock);
   }
@@ -97,7 +97,7 @@ export class PartitionHost implements GroupMachine {
   }
 
   get group(): RaftGroup {
-    if (this.#group === undefined) throw this.#elsewhere();
+    if (this.#group === undefined) throw this.#notLeaderError();
     return this.#group;
   }
 
@@ -127,7 +127,7 @@ export class PartitionHost implements GroupMachine {
 
   /** @throws UnsupportedFormatError if the snapshot has a format from a newer release. */
   restored(snapshot: Snapshot): void {
-    checkSnapshotForm(this.assignment.group, snapshot.data);
+    checkSnapshotFormat(this.assignment.group, snapshot.data);
     this.log.restored(snapshot);
     this.#polls.wakeBelow(this.log.highWatermark);
   }
@@ -185,15 +185,15 @@ export class PartitionHost implements GroupMachine {
   ): Promise<Produced> {
     const deadlineMs = this.#clock.monotonicMs() + timeoutMs;
     let verdict = this.#sequenceOf(header);
-    if (isRefusal(verdict)) {
+    if (isRejection(verdict)) {
       // Confirm leadership first. A stale leader must not return a fatal error for a batch that the current leader
       // would accept.
       await this.confirmLeadership(timeoutMs);
       verdict = this.#sequenceOf(header);
-      if (isRefusal(verdict)) throw refusedSequence(verdict, header, this.assignment);
+      if (isRejection(verdict)) throw sequenceRejected(verdict, header, this.assignment);
     }
     const leftMs = deadlineMs - this.#clock.monotonicMs();
-    if (verdict.kind === 'duplicate') return this.#acknowledgeAgain(verdict, header, acks, leftMs);
+    if (verdict.kind === 'duplicate') return this.#acknowledgeDuplicate(verdict, header, acks, leftMs);
     // Do not await between the sequence check and the append, so that in-flight batches stay in order.
     const baseOffset = this.log.logEndOffset;
     stampBatch(batch, baseOffset, this.group.raft.term);
@@ -214,12 +214,12 @@ export class PartitionHost implements GroupMachine {
     return { baseOffset, term, recordCount, isDuplicate: false };
   }
 
-  #sequenceOf(header: BatchHeader): SequenceVerdict {
+  #sequenceOf(header: BatchHeader): SequenceCheckResult {
     return header.producerId < 0 ? { kind: 'next' } : this.log.producers.check(header);
   }
 
   /** Acknowledges a duplicate batch after the original batch has met the requested acks level. */
-  async #acknowledgeAgain(
+  async #acknowledgeDuplicate(
     { batch, index }: Duplicate,
     { recordCount }: BatchHeader,
     acks: Acks,
@@ -228,9 +228,13 @@ export class PartitionHost implements GroupMachine {
     const { baseOffset, term } = batch;
     if (acks === 'none') return { baseOffset: undefined, term, recordCount, isDuplicate: true };
     const { group } = this;
-    const isThere = index === undefined || (acks === 'leader' && index <= group.raft.durableIndex);
-    if (!isThere) {
-      const proposal: Awaited = { group, subject: this.assignment, elsewhere: this.#elsewhere };
+    const isAcknowledged = index === undefined || (acks === 'leader' && index <= group.raft.durableIndex);
+    if (!isAcknowledged) {
+      const proposal: ProposalTarget = {
+        group,
+        subject: this.assignment,
+        notLeaderError: this.#notLeaderError,
+      };
       const wait = acks === 'all' ? committed : durable;
       await wait(this.#clock, proposal, { index, term }, timeoutMs);
     }
@@ -284,7 +288,7 @@ export class PartitionHost implements GroupMachine {
    */
   confirmLeadership(timeoutMs: number): Promise<void> {
     const { group, assignment } = this;
-    const read: Read = { group, subject: assignment, elsewhere: this.#elsewhere };
+    const read: Read = { group, subject: assignment, notLeaderError: this.#notLeaderError };
     return confirmed(this.#clock, read, timeoutMs);
   }
 
@@ -307,7 +311,7 @@ export class PartitionHost implements GroupMachine {
    * offset.
    */
   async fetch(offset: number, bytesMax: number): Promise<Fetched> {
-    if (this.#isDropped) throw this.#elsewhere();
+    if (this.#isDropped) throw this.#notLeaderError();
     this.checkOffset(offset);
     const from = asOffset(offset);
     const first = this.log.indexOfOffset(from);
@@ -325,7 +329,7 @@ export class PartitionHost implements GroupMachine {
   async firstAtTime(timestampMs: number, decompress: Decompress): Promise<TimedOffset | undefined> {
     const { log, appliedIndex } = this.group;
     const found = await readFirstAtTime(log, this.log, appliedIndex, { timestampMs, decompress });
-    if (this.#isDropped || found === 'gone') throw this.#elsewhere();
+    if (this.#isDropped || found === 'gone') throw this.#notLeaderError();
     return found;
   }
 
@@ -362,7 +366,13 @@ export class PartitionHost implements GroupMachine {
   }
 
   #proposal(kind: Proposal['kind'], payload: Uint8Array): Proposal {
-    return { group: this.group, subject: this.assignment, kind, payload, elsewhere: this.#elsewhere };
+    return {
+      group: this.group,
+      subject: this.assignment,
+      kind,
+      payload,
+      notLeaderError: this.#notLeaderError,
+    };
   }
 
   #outOfRange(offset: number, end: Offset): BellwetherError {
@@ -370,6 +380,6 @@ export class PartitionHost implements GroupMachine {
   }
 }
 
-function isRefusal(verdict: SequenceVerdict): verdict is Refusal {
+function isRejection(verdict: SequenceCheckResult): verdict is SequenceRejection {
   return verdict.kind === 'outOfOrder' || verdict.kind === 'fenced';
 }

@@ -4,24 +4,30 @@ import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { ClusterChange, PartitionAssignment } from '../../cluster/cluster-types.js';
 import type { ClusterState } from '../../cluster/cluster-state.js';
 import { hostsOf } from '../../cluster/desired.js';
-import { configInForce, type TopicConfig } from '../../cluster/topic-config.js';
-import { asLogIndex, type BrokerId, type GroupId } from '../../raft/types.js';
+import { effectiveTopicConfig, type TopicConfig } from '../../cluster/topic-config.js';
+import { asLogIndex, type BrokerId, type RaftGroupId } from '../../raft/types.js';
 import type { Clock } from '../base/clock.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
 import type { GroupSpec } from '../multiraft/raft-group-factory.js';
 import type { LeaderTable } from '../base/leader-table.js';
 import { LIMITS } from '../base/limits.js';
-import { type Pace, PacedGroups } from '../multiraft/paced-groups.js';
+import { type ThrottleConfig, ThrottledGroups } from '../multiraft/throttled-groups.js';
 import { PartitionHost } from './partition-host.js';
 import type { Workload } from '../base/workload.js';
-import type { Subject } from '../base/errors.js';
-import { DamagedSegmentError } from '../../storage/format/damaged-segment-error.js';
+import type { ErrorSubject } from '../base/errors.js';
+import { CorruptSegmentError } from '../../storage/format/corrupt-segment-error.js';
 
 /**
  * Throttle for creating the replicas of new partitions. The rate is lower than for existing replicas, because new
  * partitions are less urgent and creating them must not slow down other topics.
  */
-const NEW_GROUPS_PACE: Pace = { atOnceMax: 96, unsettledMax: 96, lookMs: 75, takeMs: 4, isGentle: true };
+const NEW_GROUPS_THROTTLE: ThrottleConfig = {
+  burstMax: 96,
+  unsettledMax: 96,
+  intervalMs: 75,
+  timeSliceMs: 4,
+  isBackground: true,
+};
 /** Backoff before retrying the creation of a replica whose log was found corrupt at startup. */
 const REPAIR_RETRY_MS = 200;
 
@@ -34,62 +40,63 @@ export interface PartitionsContext {
   readonly workload: Workload;
   state(): ClusterState;
   /** Raft groups that were recovered from disk and have not been created since startup. */
-  readonly unclaimed: { has(group: GroupId): boolean; keys(): Iterable<GroupId> };
-  elsewhere(group: GroupId, subject: Subject): BellwetherError;
+  readonly unclaimed: { has(group: RaftGroupId): boolean; keys(): Iterable<RaftGroupId> };
+  notLeaderError(group: RaftGroupId, subject: ErrorSubject): BellwetherError;
   createGroup(
-    group: GroupId,
-    spec: Pick<GroupSpec, 'voters' | 'votesFrom' | 'founder'>,
+    group: RaftGroupId,
+    spec: Pick<GroupSpec, 'voters' | 'votesFrom' | 'initialLeader'>,
     machine: PartitionHost,
   ): RaftGroup;
   /** Removes the Raft group from this broker and deletes its data. */
-  dropGroup(group: GroupId): void;
+  dropGroup(group: RaftGroupId): void;
   /** Runs a function and fails the broker if it throws. */
   readonly guarded: (act: () => void) => void;
-  log(message: string, facts: Readonly<Record<string, unknown>>, level?: 'warn'): void;
+  log(message: string, fields: Readonly<Record<string, unknown>>, level?: 'warn'): void;
 }
 
 export class Partitions {
   readonly #context: PartitionsContext;
-  readonly #hosts = new Map<GroupId, PartitionHost>();
+  readonly #hosts = new Map<RaftGroupId, PartitionHost>();
   /**
    * Creation queue for the replicas of existing partitions, for example at startup. `#new` is the queue for new
    * partitions.
    */
-  readonly #known: PacedGroups;
-  readonly #new: PacedGroups;
-  #waitSaidMs = -Infinity;
+  readonly #existing: ThrottledGroups;
+  readonly #new: ThrottledGroups;
+  #lastWaitLogMs = -Infinity;
 
   constructor(context: PartitionsContext) {
     this.#context = context;
     const { clock, workload, table, guarded } = context;
-    const look = (group: GroupId): void => guarded(() => this.#look(group));
-    const isSettled = (group: GroupId): boolean =>
+    const reconcile = (group: RaftGroupId): void => guarded(() => this.#reconcile(group));
+    const isSettled = (group: RaftGroupId): boolean =>
       !this.#hosts.has(group) || table.leaderOf(group) !== undefined;
-    this.#known = new PacedGroups({ clock, workload, look, isSettled });
+    this.#existing = new ThrottledGroups({ clock, workload, processGroup: reconcile, isSettled });
     // An initial leader needs no election, so its Raft group counts as settled immediately.
-    const isFounded = (group: GroupId): boolean => context.state().isFounded(group) || isSettled(group);
-    this.#new = new PacedGroups({
+    const isFounded = (group: RaftGroupId): boolean =>
+      context.state().hasInitialLeader(group) || isSettled(group);
+    this.#new = new ThrottledGroups({
       clock,
       workload,
-      look,
+      processGroup: reconcile,
       isSettled: isFounded,
-      pace: NEW_GROUPS_PACE,
+      throttle: NEW_GROUPS_THROTTLE,
     });
   }
 
   /** Returns this broker's replica of a partition, or undefined if it has none. */
-  get(group: GroupId): PartitionHost | undefined {
+  get(group: RaftGroupId): PartitionHost | undefined {
     return this.#hosts.get(group);
   }
 
   /** Returns whether the Raft group is queued, so that its replica may soon be created on this broker. */
-  isAwaited(group: GroupId): boolean {
-    return this.#known.has(group) || this.#new.has(group);
+  isQueued(group: RaftGroupId): boolean {
+    return this.#existing.has(group) || this.#new.has(group);
   }
 
   /** Creates the replica of a new partition immediately, bypassing the throttle, because a request needs it. */
-  hurry(group: GroupId): void {
-    this.#new.hurry(group);
+  expedite(group: RaftGroupId): void {
+    this.#new.expedite(group);
   }
 
   /** Completes all pending long polls with no records. */
@@ -109,10 +116,10 @@ export class Partitions {
     if (!this.#isRegistered()) return;
     const { self } = this.#context;
     for (const change of changes) {
-      if (change.kind === 'brokerChanged' && change.broker.id === self) this.adopt();
+      if (change.kind === 'brokerChanged' && change.broker.id === self) this.reconcileAll();
       if (change.kind === 'topicCreated' || change.kind === 'topicDeleted') {
         this.#new.add(change.topic.partitions.map(({ group }) => group));
-      } else if (change.kind === 'assignmentChanged') this.#look(change.after.group);
+      } else if (change.kind === 'assignmentChanged') this.#reconcile(change.after.group);
     }
   }
 
@@ -121,12 +128,12 @@ export class Partitions {
    * state must be committed and list all partitions, because only then is it safe to delete a replica whose
    * partition is absent (B4).
    */
-  adopt(): void {
+  reconcileAll(): void {
     if (!this.#isRegistered()) return;
     const state = this.#context.state();
     const here = new Set([...this.#hosts.keys(), ...this.#context.unclaimed.keys()]);
     for (const group of here) if (state.isDeleted(group)) this.#drop(group);
-    this.#known.add([...state.byGroup.keys()]);
+    this.#existing.add([...state.byGroup.keys()]);
   }
 
   #isRegistered(): boolean {
@@ -134,10 +141,10 @@ export class Partitions {
     return this.#context.state().brokers.get(self)?.incarnation === incarnation;
   }
 
-  #look(group: GroupId): void {
+  #reconcile(group: RaftGroupId): void {
     const state = this.#context.state();
     const assignment = state.assignment(group);
-    if (assignment !== undefined) this.#follow(assignment);
+    if (assignment !== undefined) this.#applyAssignment(assignment);
     else if (state.isDeleted(group)) this.#drop(group);
   }
 
@@ -145,7 +152,7 @@ export class Partitions {
    * Creates, updates or deletes the local replica to match the assignment. A replica that is added later starts
    * with an empty log and the group's initial membership.
    */
-  #follow(assignment: PartitionAssignment): void {
+  #applyAssignment(assignment: PartitionAssignment): void {
     const { group } = assignment;
     const belongs = hostsOf(assignment).includes(this.#context.self);
     let host = this.#hosts.get(group);
@@ -153,7 +160,7 @@ export class Partitions {
     // Also load an unassigned replica that exists on disk, because its own log determines whether it can be
     // deleted.
     else if (belongs || this.#context.unclaimed.has(group)) host = this.#create(assignment);
-    if (!belongs && host !== undefined && !this.#isNamedLater(host)) this.#drop(group);
+    if (!belongs && host !== undefined && !this.#isInNewerMembership(host)) this.#drop(group);
   }
 
   /** Creates the local replica. If its log must be repaired first, schedules a retry and returns undefined. */
@@ -163,31 +170,31 @@ export class Partitions {
     // A replica that the metadata lists as a voter has its log and may vote immediately. Any other replica may have
     // been deleted from this broker earlier, so it must catch up first.
     const votesFrom = membership.voters.includes(self) ? asLogIndex(0) : membership.index;
-    const elsewhere = (): BellwetherError => this.#context.elsewhere(group, assignment);
+    const notLeaderError = (): BellwetherError => this.#context.notLeaderError(group, assignment);
     const config = (): TopicConfig =>
-      configInForce(this.#context.state().topics.get(assignment.topic)?.config ?? {});
-    const host = new PartitionHost(assignment, clock, elsewhere, config);
+      effectiveTopicConfig(this.#context.state().topics.get(assignment.topic)?.config ?? {});
+    const host = new PartitionHost(assignment, clock, notLeaderError, config);
     this.#hosts.set(group, host);
     try {
-      const founder = this.#context.state().isFounded(group) ? voters[0] : undefined;
-      const replica = this.#context.createGroup(group, { voters, votesFrom, founder }, host);
+      const initialLeader = this.#context.state().hasInitialLeader(group) ? voters[0] : undefined;
+      const replica = this.#context.createGroup(group, { voters, votesFrom, initialLeader }, host);
       host.attach(replica);
       const leader = table.leaderOf(group);
       if (leader !== undefined) replica.raft.leaderAnnounced(clock.monotonicMs(), leader.leader, leader.term);
       return host;
     } catch (error) {
-      if (!(error instanceof DamagedSegmentError)) throw error;
+      if (!(error instanceof CorruptSegmentError)) throw error;
       this.#hosts.delete(group);
-      this.#waitFor(group, error);
+      this.#retryAfterRepair(group, error);
       return undefined;
     }
   }
 
-  #waitFor(group: GroupId, { message: damage }: DamagedSegmentError): void {
+  #retryAfterRepair(group: RaftGroupId, { message: damage }: CorruptSegmentError): void {
     const { clock, guarded } = this.#context;
     const nowMs = clock.monotonicMs();
-    if (nowMs >= this.#waitSaidMs + LIMITS.waitLogMs) {
-      this.#waitSaidMs = nowMs;
+    if (nowMs >= this.#lastWaitLogMs + LIMITS.waitLogMs) {
+      this.#lastWaitLogMs = nowMs;
       this.#context.log(
         'a replica cannot start until its corrupt log has been repaired',
         { group, damage },
@@ -195,7 +202,7 @@ export class Partitions {
       );
     }
     clock.schedule(REPAIR_RETRY_MS, () => {
-      guarded(() => this.#look(group));
+      guarded(() => this.#reconcile(group));
     });
   }
 
@@ -204,13 +211,13 @@ export class Partitions {
    * replica must then be retained, because a quorum may depend on it, until a later membership is reported to the
    * controller.
    */
-  #isNamedLater({ assignment, group }: PartitionHost): boolean {
+  #isInNewerMembership({ assignment, group }: PartitionHost): boolean {
     const { index, membership } = group.raft.newestMembership;
     if (index <= assignment.membership.index) return false;
     return [...membership.voters, ...membership.learners].includes(this.#context.self);
   }
 
-  #drop(group: GroupId): void {
+  #drop(group: RaftGroupId): void {
     const host = this.#hosts.get(group);
     this.#hosts.delete(group);
     this.#context.dropGroup(group);

@@ -5,8 +5,8 @@ import { asLogIndex, ENTRY_KIND, type LogIndex } from '../../raft/types.js';
 import { BATCH_HEADER_BYTES, endOffsetOf, readBatchHeader } from '../../records/batch-header.js';
 import {
   firstRecordAtTime,
-  firstUnpackedAtTime,
-  hasHiddenTimes,
+  firstDecompressedAtTime,
+  hasCompressedTimestamps,
   type TimedOffset,
 } from '../../records/batch-time.js';
 import { MalformedBytesError } from '../../records/byte-cursor.js';
@@ -83,11 +83,11 @@ async function firstIn(
   { timestampMs, decompress }: TimeSearch,
 ): Promise<TimedOffset | undefined> {
   const found = firstRecordAtTime(batch, from, timestampMs);
-  if (found === undefined || !hasHiddenTimes(batch)) return found;
+  if (found === undefined || !hasCompressedTimestamps(batch)) return found;
   try {
     const { compression } = readBatchHeader(batch);
     const records = await decompress(batch.subarray(BATCH_HEADER_BYTES), compression);
-    return records === undefined ? found : firstUnpackedAtTime(batch, records, from, timestampMs);
+    return records === undefined ? found : firstDecompressedAtTime(batch, records, from, timestampMs);
   } catch (error) {
     // The first release did not validate compressed batches, so this batch may contain arbitrary bytes.
     if (error instanceof BellwetherError || error instanceof MalformedBytesError) return found;
@@ -108,7 +108,7 @@ async function readFrom(
   let passed: Uint8Array[] = [];
   let from = start;
   while (from < end && from >= log.firstIndex) {
-    const { entries, next } = await log.readStretch(from, end, bytesMax);
+    const { entries, next } = await log.readRange(from, end, bytesMax);
     const batches = entries
       .filter(({ kind, payload }) => kind === ENTRY_KIND.RECORD_BATCH && endOf(payload) > offset)
       .map(({ payload }) => payload);

@@ -8,7 +8,7 @@ import type { ClusterChange } from '../../cluster/cluster-types.js';
 import type { MembershipChanged } from '../../cluster/commands.js';
 import { desiredMembers, type MembershipView } from '../../cluster/desired.js';
 import { nextChange } from '../../cluster/next-change.js';
-import type { BrokerId, GroupId, Term } from '../../raft/types.js';
+import type { BrokerId, RaftGroupId, Term } from '../../raft/types.js';
 import type { Clock } from '../base/clock.js';
 import { CLUSTER_GROUP } from '../metadata/cluster-host.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
@@ -19,18 +19,18 @@ export interface ReassignmentContext {
   readonly clock: Clock;
   state(): MembershipView;
   groups(): Iterable<RaftGroup>;
-  groupOf(id: GroupId): RaftGroup | undefined;
+  groupOf(id: RaftGroupId): RaftGroup | undefined;
   /** Submits a command to the controller. */
   submit(command: MembershipChanged): Promise<void>;
-  log(message: string, facts: Readonly<Record<string, unknown>>): void;
+  log(message: string, fields: Readonly<Record<string, unknown>>): void;
 }
 
 export class Reassignment {
   readonly #context: ReassignmentContext;
   /** Raft groups whose membership matched the target at the last check, with the term of that check. */
-  readonly #settled = new Map<GroupId, Term>();
+  readonly #settled = new Map<RaftGroupId, Term>();
   /** Raft groups whose membership report to the controller is in flight or waiting for a retry. */
-  readonly #reporting = new Set<GroupId>();
+  readonly #reporting = new Set<RaftGroupId>();
 
   constructor(context: ReassignmentContext) {
     this.#context = context;
@@ -39,20 +39,20 @@ export class Reassignment {
   /** Marks the Raft groups that the metadata changes affect, so that they are checked in their next pass. */
   metadataChanged(changes: readonly ClusterChange[]): void {
     for (const change of changes) {
-      if (change.kind === 'assignmentChanged') this.#lookAt(change.after.group);
+      if (change.kind === 'assignmentChanged') this.#recheck(change.after.group);
       // A broker that is being removed remains a voter of the metadata group until it hosts no more partitions.
-      if (change.kind === 'assignmentChanged' || change.kind === 'topicDeleted') this.#lookAt(CLUSTER_GROUP);
+      if (change.kind === 'assignmentChanged' || change.kind === 'topicDeleted') this.#recheck(CLUSTER_GROUP);
       // A change to a broker's status or incarnation can affect the membership of any Raft group.
-      if (change.kind === 'brokerChanged' || change.kind === 'brokerGone') this.lookAtAll();
+      if (change.kind === 'brokerChanged' || change.kind === 'brokerGone') this.recheckAll();
     }
   }
 
-  lookAtAll(): void {
+  recheckAll(): void {
     this.#settled.clear();
     for (const group of this.#context.groups()) group.wake();
   }
 
-  forget(group: GroupId): void {
+  forget(group: RaftGroupId): void {
     this.#settled.delete(group);
   }
 
@@ -136,12 +136,12 @@ export class Reassignment {
     return false;
   }
 
-  #reported(id: GroupId): void {
+  #reported(id: RaftGroupId): void {
     this.#reporting.delete(id);
-    this.#lookAt(id);
+    this.#recheck(id);
   }
 
-  #lookAt(id: GroupId): void {
+  #recheck(id: RaftGroupId): void {
     this.#settled.delete(id);
     const group = this.#context.groupOf(id);
     if (group !== undefined) group.wake();

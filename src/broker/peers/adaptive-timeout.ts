@@ -17,7 +17,7 @@ import { LIMITS } from '../base/limits.js';
  */
 export const HEARTBEAT_TIMEOUT_MS_MIN = 150;
 /** Heartbeat timeout for a peer that has no observed history yet. */
-const HEARTBEAT_TIMEOUT_MS_START = 300;
+const HEARTBEAT_TIMEOUT_MS_INITIAL = 300;
 /** The heartbeat timeout is at least this multiple of the longest recent silence that did not cause suspicion. */
 export const HEARTBEAT_TIMEOUT_FACTOR = 2.5;
 /** Half-life of the longest observed silence. */
@@ -28,7 +28,7 @@ export const FALSE_ALARM_FACTOR = 1.25;
 export const FALSE_ALARM_HALF_LIFE_MS = 2_500;
 
 export class AdaptiveTimeout {
-  #peakMs: number = HEARTBEAT_TIMEOUT_MS_START / HEARTBEAT_TIMEOUT_FACTOR;
+  #peakMs: number = HEARTBEAT_TIMEOUT_MS_INITIAL / HEARTBEAT_TIMEOUT_FACTOR;
   #falseAlarmMs = 0;
 
   get ms(): number {
@@ -49,7 +49,7 @@ export class AdaptiveTimeout {
    * Records a silence from which the peer recovered without being suspected. An ongoing silence is not recorded,
    * because the peer may have failed.
    */
-  cameBack(silentMs: number): void {
+  recordSilence(silentMs: number): void {
     this.#peakMs = Math.max(silentMs, this.#peakMs);
   }
 
@@ -58,7 +58,7 @@ export class AdaptiveTimeout {
    * slow, and the timeout rises so that a similar delay does not cause another election. The increase is small and
    * decays quickly, so that one brief pause does not slow down the detection of later failures.
    */
-  wasSuspected(silentMs: number): void {
+  recordFalseAlarm(silentMs: number): void {
     if (silentMs <= LIMITS.heartbeatTimeoutMsMax) this.#falseAlarmMs = Math.max(silentMs, this.#falseAlarmMs);
   }
 }

@@ -27,13 +27,13 @@ export const IDLE_HEARTBEAT_INTERVAL_MS = 100;
  * Maximum time to wait for the acknowledgements of an on-demand heartbeat probe. It is longer than the time needed
  * to detect that a process has exited.
  */
-const ROLL_CALL_MS_MAX = 100;
+const PROBE_TIMEOUT_MS = 100;
 /**
  * Heartbeat timeout during and shortly after heavy load, such as creating thousands of Raft groups or electing
  * their leaders. Peers are then under the same load, so a shorter silence does not indicate a failure. A broken
  * connection still takes the link down immediately.
  */
-const HEAVY_SILENCE_MS_MAX = 2_000;
+const HEAVY_LOAD_HEARTBEAT_TIMEOUT_MS = 2_000;
 
 const SUSPICION_CAUSES = ['CONNECTION_LOST', 'HEARTBEAT_MISSED'] as const;
 /** Reason why a link went down. */
@@ -53,7 +53,7 @@ export interface LivenessEvents {
    * Called when a stream has reconnected without the link going down. Messages sent before the reconnection may
    * have been lost.
    */
-  linkRenewed(peer: BrokerId): void;
+  linkReconnected(peer: BrokerId): void;
 }
 
 type LivenessMetrics = Pick<BrokerMetrics, 'peerLosses' | 'peerRoundTrips'>;
@@ -71,7 +71,7 @@ interface Link {
    * End of the grace period while the heartbeat stream is reconnecting, during which no acknowledgements can
    * arrive.
    */
-  renewingUntilMs: number;
+  reconnectingUntilMs: number;
   up: boolean;
   /** Time at which the link last came up. */
   upSinceMs: number;
@@ -91,13 +91,13 @@ interface Link {
   /** Send time of the latest acknowledged heartbeat. */
   confirmedAtMs: number;
   /** Arrival time of the latest acknowledgement on any stream. Undefined before the first one. */
-  lastSignMs: number | undefined;
+  lastAckMs: number | undefined;
   /** Age of the latest acknowledged heartbeat at the last heartbeat tick. */
   ageMs: number;
 }
 
 /** An on-demand round of heartbeats, sent outside the regular interval. */
-interface RollCall {
+interface Probe {
   /** Peers that have not responded yet, with the sequence number that each must acknowledge. */
   readonly awaited: Map<BrokerId, number>;
   end(): void;
@@ -109,8 +109,8 @@ export class Liveness {
   readonly #metrics: LivenessMetrics;
   readonly #events: LivenessEvents;
   readonly #links = new Map<BrokerId, Link>();
-  readonly #rollCalls = new Set<RollCall>();
-  #nextRollCall: Promise<void> | undefined;
+  readonly #probes = new Set<Probe>();
+  #nextProbe: Promise<void> | undefined;
   #lastBeatMs = 0;
   /** Interval until the next heartbeat tick. */
   #intervalMs: number = HEARTBEAT_INTERVAL_MS;
@@ -135,7 +135,7 @@ export class Liveness {
     this.#links.set(peer, {
       dataOpen: false,
       heartbeatOpen: false,
-      renewingUntilMs: -Infinity,
+      reconnectingUntilMs: -Infinity,
       up: false,
       upSinceMs: -Infinity,
       silentSinceMs: -Infinity,
@@ -145,7 +145,7 @@ export class Liveness {
       confirmedSequence: 0,
       sentAtMs: new Map<number, number>(),
       confirmedAtMs: -Infinity,
-      lastSignMs: undefined,
+      lastAckMs: undefined,
       ageMs: Infinity,
     });
   }
@@ -173,7 +173,7 @@ export class Liveness {
 
   /** Returns the time of the peer's last heartbeat acknowledgement, or undefined if there has been none. */
   lastConfirmedMs(peer: BrokerId): number | undefined {
-    return this.#links.get(peer)?.lastSignMs;
+    return this.#links.get(peer)?.lastAckMs;
   }
 
   /** Returns the link's heartbeat sequence numbers, or undefined if the link is down. */
@@ -186,40 +186,40 @@ export class Liveness {
    * Sends a heartbeat to each peer that is up. Resolves when each has acknowledged it or gone down, or after
    * `PROBE_TIMEOUT_MS`. Calls in the same event loop iteration share one round of heartbeats.
    */
-  rollCall(): Promise<void> {
-    this.#nextRollCall ??= new Promise((resolve) => {
+  probe(): Promise<void> {
+    this.#nextProbe ??= new Promise((resolve) => {
       this.#clock.defer(() => {
-        this.#nextRollCall = undefined;
-        this.#callRoll(resolve);
+        this.#nextProbe = undefined;
+        this.#startProbe(resolve);
       });
     });
-    return this.#nextRollCall;
+    return this.#nextProbe;
   }
 
-  #callRoll(resolve: () => void): void {
+  #startProbe(resolve: () => void): void {
     const up = [...this.#links].filter(([, link]) => link.up);
     const end = (): void => {
       cancel();
-      this.#rollCalls.delete(rollCall);
+      this.#probes.delete(probe);
       resolve();
     };
-    const cancel = this.#clock.schedule(ROLL_CALL_MS_MAX, end);
-    const rollCall = { awaited: new Map(up.map(([peer, link]) => [peer, link.sequence + 1])), end };
-    this.#rollCalls.add(rollCall);
+    const cancel = this.#clock.schedule(PROBE_TIMEOUT_MS, end);
+    const probe = { awaited: new Map(up.map(([peer, link]) => [peer, link.sequence + 1])), end };
+    this.#probes.add(probe);
     for (const [peer, link] of up) this.#send(peer, link);
     if (up.length === 0) end();
   }
 
-  #accountedFor(peer: BrokerId, sequence: number): void {
-    for (const rollCall of this.#rollCalls) {
-      const { awaited } = rollCall;
+  #updateProbes(peer: BrokerId, sequence: number): void {
+    for (const probe of this.#probes) {
+      const { awaited } = probe;
       if (sequence >= (awaited.get(peer) ?? 0)) awaited.delete(peer);
-      if (awaited.size === 0) rollCall.end();
+      if (awaited.size === 0) probe.end();
     }
   }
 
   /** Returns whether both streams to the peer are open, regardless of whether the peer acknowledges heartbeats. */
-  reaches(peer: BrokerId): boolean {
+  isConnectedTo(peer: BrokerId): boolean {
     const link = this.#links.get(peer);
     return link !== undefined && link.dataOpen && link.heartbeatOpen;
   }
@@ -227,19 +227,19 @@ export class Liveness {
   dataStream(peer: BrokerId, open: boolean): void {
     const link = this.#links.get(peer);
     if (link === undefined) return;
-    const renewed = open && link.dataOpen && link.up;
+    const reconnected = open && link.dataOpen && link.up;
     link.dataOpen = open;
-    this.#judge(peer, link, 'CONNECTION_LOST');
-    if (renewed && link.up) this.#events.linkRenewed(peer);
+    this.#updateLinkState(peer, link, 'CONNECTION_LOST');
+    if (reconnected && link.up) this.#events.linkReconnected(peer);
   }
 
   /**
    * Suspends the heartbeat timeout for a grace period while the stream reconnects, because waiting for a handshake
    * does not mean that the peer is unresponsive.
    */
-  heartbeatStreamRenewing(peer: BrokerId): void {
+  heartbeatStreamReconnecting(peer: BrokerId): void {
     const link = this.#links.get(peer);
-    if (link?.up === true) link.renewingUntilMs = this.#clock.monotonicMs() + LIMITS.streamGraceMs;
+    if (link?.up === true) link.reconnectingUntilMs = this.#clock.monotonicMs() + LIMITS.streamGraceMs;
   }
 
   /**
@@ -249,14 +249,14 @@ export class Liveness {
   heartbeatStream(peer: BrokerId, open: boolean): void {
     const link = this.#links.get(peer);
     if (link === undefined) return;
-    const renewed = open && link.heartbeatOpen && link.up;
+    const reconnected = open && link.heartbeatOpen && link.up;
     link.heartbeatOpen = open;
-    link.renewingUntilMs = -Infinity;
+    link.reconnectingUntilMs = -Infinity;
     link.sentAtMs.clear();
-    link.confirmedAtMs = renewed ? this.#clock.monotonicMs() : -Infinity;
-    if (!renewed) link.ageMs = Infinity;
+    link.confirmedAtMs = reconnected ? this.#clock.monotonicMs() : -Infinity;
+    if (!reconnected) link.ageMs = Infinity;
     if (open) this.#send(peer, link);
-    this.#judge(peer, link, 'CONNECTION_LOST');
+    this.#updateLinkState(peer, link, 'CONNECTION_LOST');
   }
 
   confirmed(peer: BrokerId, sequence: number): void {
@@ -264,15 +264,15 @@ export class Liveness {
     const sentAtMs = link?.sentAtMs.get(sequence);
     if (link === undefined || sentAtMs === undefined) return;
     for (const older of link.sentAtMs.keys()) if (older <= sequence) link.sentAtMs.delete(older);
-    this.#learn(link);
+    this.#recordSilence(link);
     link.confirmedAtMs = Math.max(link.confirmedAtMs, sentAtMs);
     link.confirmedSequence = Math.max(link.confirmedSequence, sequence);
-    link.lastSignMs = this.#clock.monotonicMs();
-    link.roundTrips.observe(link.lastSignMs - sentAtMs);
-    this.#accountedFor(peer, sequence);
+    link.lastAckMs = this.#clock.monotonicMs();
+    link.roundTrips.observe(link.lastAckMs - sentAtMs);
+    this.#updateProbes(peer, sequence);
     // An acknowledgement can only bring a link up. Timeouts are evaluated on the heartbeat tick, which accounts for
     // local event loop lag.
-    if (!link.up) this.#judge(peer, link, 'HEARTBEAT_MISSED');
+    if (!link.up) this.#updateLinkState(peer, link, 'HEARTBEAT_MISSED');
   }
 
   /**
@@ -280,10 +280,10 @@ export class Liveness {
    * excludes local event loop lag. A peer that was stalled acknowledges its backlog in a burst, so heartbeats sent
    * before the link came back up are ignored as part of the same silence.
    */
-  #learn(link: Link): void {
+  #recordSilence(link: Link): void {
     if (!link.up || link.confirmedAtMs < link.upSinceMs) return;
     const silentMs = this.#clock.monotonicMs() - link.confirmedAtMs;
-    link.timeout.cameBack(Math.min(silentMs, link.ageMs + this.#intervalMs));
+    link.timeout.recordSilence(Math.min(silentMs, link.ageMs + this.#intervalMs));
   }
 
   /**
@@ -315,7 +315,7 @@ export class Liveness {
       link.timeout.beat(intervalMs);
       if (this.#cancel === undefined) return;
       if (link.heartbeatOpen) this.#send(peer, link);
-      this.#judge(peer, link, 'HEARTBEAT_MISSED');
+      this.#updateLinkState(peer, link, 'HEARTBEAT_MISSED');
     }
   }
 
@@ -330,17 +330,17 @@ export class Liveness {
     this.#events.sendHeartbeat(peer, link.sequence);
   }
 
-  #judge(peer: BrokerId, link: Link, cause: SuspicionCause): void {
+  #updateLinkState(peer: BrokerId, link: Link, cause: SuspicionCause): void {
     const nowMs = this.#clock.monotonicMs();
-    const timeoutMs = this.#workload.wasHeavyLately ? HEAVY_SILENCE_MS_MAX : link.timeout.ms;
-    const fresh = nowMs < link.renewingUntilMs || nowMs - link.confirmedAtMs <= timeoutMs;
+    const timeoutMs = this.#workload.wasHeavyLately ? HEAVY_LOAD_HEARTBEAT_TIMEOUT_MS : link.timeout.ms;
+    const fresh = nowMs < link.reconnectingUntilMs || nowMs - link.confirmedAtMs <= timeoutMs;
     const up = link.dataOpen && link.heartbeatOpen && fresh;
     if (up === link.up) return;
     link.up = up;
     if (!up) link.silentSinceMs = link.confirmedAtMs;
     else {
       link.upSinceMs = this.#clock.monotonicMs();
-      link.timeout.wasSuspected(link.upSinceMs - link.silentSinceMs);
+      link.timeout.recordFalseAlarm(link.upSinceMs - link.silentSinceMs);
     }
     if (up) this.#events.linkUp(peer);
     else this.#lost(peer, cause);
@@ -349,6 +349,6 @@ export class Liveness {
   #lost(peer: BrokerId, cause: SuspicionCause): void {
     this.#metrics.peerLosses.of({ peer, cause }).add();
     this.#events.linkDown(peer, cause);
-    this.#accountedFor(peer, Infinity);
+    this.#updateProbes(peer, Infinity);
   }
 }

@@ -2,21 +2,21 @@
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Message, TimeoutNow, VoteRequest } from '../../raft/messages.js';
-import type { BrokerId, GroupId } from '../../raft/types.js';
-import { needsRoom } from '../leadership/disk-hand-over.js';
+import type { BrokerId, RaftGroupId } from '../../raft/types.js';
+import { requiresDiskSpace } from '../leadership/disk-full-transfers.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
 import type { InGroup, PeerTransport } from '../base/peer-port.js';
 
 export interface PeerCallsContext {
   readonly transport: PeerTransport;
   /** Delivers a response to its Raft group. */
-  step(group: GroupId, message: Message): void;
-  groupOf(id: GroupId): RaftGroup | undefined;
+  step(group: RaftGroupId, message: Message): void;
+  groupOf(id: RaftGroupId): RaftGroup | undefined;
   /** Notifies a Raft group that a vote request will get no response. */
-  unanswered(group: GroupId, request: VoteRequest): void;
+  unanswered(group: RaftGroupId, request: VoteRequest): void;
   /** Called when a peer declines a leadership transfer because its disk space is low. */
   declined(by: BrokerId): void;
-  log(message: string, facts: Readonly<Record<string, unknown>>): void;
+  log(message: string, fields: Readonly<Record<string, unknown>>): void;
 }
 
 export class PeerCalls {
@@ -28,7 +28,7 @@ export class PeerCalls {
 
   requestVotes(to: BrokerId, requests: readonly InGroup<VoteRequest>[]): void {
     const open = new Map(requests.map(({ group, message }) => [group, message]));
-    const giveUp = (): void => {
+    const failPending = (): void => {
       for (const [group, request] of open) this.#context.unanswered(group, request);
     };
     this.#background(
@@ -38,10 +38,10 @@ export class PeerCalls {
             open.delete(group);
             this.#context.step(group, message);
           }
-          giveUp();
+          failPending();
         },
         (error: unknown) => {
-          giveUp();
+          failPending();
           throw error;
         },
       ),
@@ -52,11 +52,11 @@ export class PeerCalls {
     const ordered = this.#context.transport.orderCampaigns(to, orders).catch((error: unknown) => {
       const reason = error instanceof BellwetherError ? error.reason : undefined;
       if (reason === 'SHUTTING_DOWN') {
-        this.#campaignsRefused(to, orders, true);
+        this.#transfersRejected(to, orders, true);
       } else if (reason === 'DISK_FULL') {
         // The peer declined only the transfers that require disk space, and accepted the others.
         this.#context.declined(to);
-        this.#campaignsRefused(to, orders.filter(needsRoom), false);
+        this.#transfersRejected(to, orders.filter(requiresDiskSpace), false);
       } else {
         throw error;
       }
@@ -68,11 +68,11 @@ export class PeerCalls {
    * Aborts leadership transfers to a peer that is shutting down or low on disk space, so that the leaders do not
    * wait for a timeout.
    */
-  #campaignsRefused(by: BrokerId, orders: readonly InGroup<TimeoutNow>[], isLeaving: boolean): void {
+  #transfersRejected(by: BrokerId, orders: readonly InGroup<TimeoutNow>[], isLeaving: boolean): void {
     for (const { group, message } of orders) {
       const host = this.#context.groupOf(group);
       if (host === undefined) continue;
-      host.raft.transferRefused(by, message.term, isLeaving);
+      host.raft.transferRejected(by, message.term, isLeaving);
       host.wake();
     }
   }

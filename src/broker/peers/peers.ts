@@ -19,7 +19,12 @@ import type { BrokerOptions } from '../base/broker-options.js';
 import type { Clock } from '../base/clock.js';
 import type { ClusterHost } from '../metadata/cluster-host.js';
 import type { Heartbeats, Liveness } from './liveness.js';
-import type { OutsideAddresses, PeerIdentity, PeerTransport, Refusal } from '../base/peer-port.js';
+import type {
+  ExternalAddresses,
+  PeerIdentity,
+  PeerTransport,
+  PeerRejectionReason,
+} from '../base/peer-port.js';
 
 /** Maximum number of peers that are tracked only because their metadata is newer than this broker's. */
 const UNREGISTERED_MAX = 64;
@@ -36,7 +41,7 @@ export interface PeersView {
   /** Returns the last metadata log index that has been applied to `state`. */
   readonly metadataIndex: () => number;
   /** Returns the error to throw if this broker's metadata may be stale, or undefined if it is current. */
-  readonly unsure: () => BellwetherError | undefined;
+  readonly staleMetadataError: () => BellwetherError | undefined;
   /** Runs a function in a later event loop iteration. */
   readonly defer: (run: () => void) => void;
   /** Starts connecting to a peer, or updates its addresses. */
@@ -54,21 +59,21 @@ interface Peer {
 }
 
 interface Problem {
-  readonly refusal: Refusal;
+  readonly refusal: PeerRejectionReason;
   readonly text: string;
 }
 
 /** The identity that an admitted peer last advertised. The peer may have open streams to this broker. */
-interface Met {
+interface AdmittedPeer {
   readonly incarnation: string;
   readonly featureLevel: number;
   readonly address: string;
   readonly kafkaAddress: string;
-  readonly outside: OutsideAddresses | undefined;
+  readonly outside: ExternalAddresses | undefined;
 }
 
 /** A process that claims a broker's ID while the link to that broker's previous address is still up. */
-interface Double {
+interface DuplicateProcess {
   readonly address: string;
   /** Sequence number of the last heartbeat sent to the original process before the duplicate connected. */
   readonly heartbeat: number;
@@ -79,12 +84,12 @@ export class Peers {
   readonly #peers = new Map<BrokerId, Peer>();
   /** Metadata index of each peer whose metadata is newer than this broker's. */
   readonly #unregistered = new Map<BrokerId, number>();
-  readonly #met = new Map<BrokerId, Met>();
-  readonly #doubles = new Map<BrokerId, Double>();
+  readonly #admitted = new Map<BrokerId, AdmittedPeer>();
+  readonly #duplicates = new Map<BrokerId, DuplicateProcess>();
   /** Brokers that have appeared in the cluster metadata at any time. */
   readonly #seen = new Set<BrokerId>();
   #started = false;
-  #planned = false;
+  #updateScheduled = false;
 
   constructor(view: PeersView) {
     this.#view = view;
@@ -100,15 +105,15 @@ export class Peers {
    * peer has no Kafka listener.
    */
   kafkaAddress(peer: BrokerId): string {
-    return this.#met.get(peer)?.kafkaAddress ?? '';
+    return this.#admitted.get(peer)?.kafkaAddress ?? '';
   }
 
   /**
    * Returns a peer's advertised addresses for clients outside the brokers' network, or undefined if they are
    * unknown.
    */
-  outside(peer: BrokerId): OutsideAddresses | undefined {
-    return this.#met.get(peer)?.outside;
+  outside(peer: BrokerId): ExternalAddresses | undefined {
+    return this.#admitted.get(peer)?.outside;
   }
 
   /**
@@ -117,28 +122,28 @@ export class Peers {
    */
   moved(): BrokerRegistration[] {
     return [...this.#view.state().brokers.values()].flatMap((known) => {
-      const { incarnation, address = '' } = this.#met.get(known.id) ?? {};
+      const { incarnation, address = '' } = this.#admitted.get(known.id) ?? {};
       const isMoved = address !== '' && address !== known.peerAddress && incarnation === known.incarnation;
-      const isHeard = this.#view.heartbeats(known.id) !== undefined;
-      return isMoved && isHeard ? [{ ...known, peerAddress: address }] : [];
+      const isConnected = this.#view.heartbeats(known.id) !== undefined;
+      return isMoved && isConnected ? [{ ...known, peerAddress: address }] : [];
     });
   }
 
   /** Starts connecting to peers. */
   start(): void {
     this.#started = true;
-    this.#compare();
+    this.#reconcile();
   }
 
   /**
    * Schedules an update of the peer set after a metadata change. Multiple changes are coalesced into one update.
    */
   changed(): void {
-    if (!this.#started || this.#planned) return;
-    this.#planned = true;
+    if (!this.#started || this.#updateScheduled) return;
+    this.#updateScheduled = true;
     this.#view.defer(() => {
-      this.#planned = false;
-      this.#compare();
+      this.#updateScheduled = false;
+      this.#reconcile();
     });
   }
 
@@ -150,15 +155,15 @@ export class Peers {
    */
   admit(peer: PeerIdentity): void {
     const { broker, clusterId, incarnation, peerAddress: address } = peer;
-    const problem = this.#problemWith(peer) ?? this.#doubleOf(peer);
+    const problem = this.#problemWith(peer) ?? this.#checkDuplicate(peer);
     if (problem !== undefined) {
       throw new BellwetherError('CLUSTER_MISMATCH', problem.text, {
         metadata: { broker, cluster_id: clusterId, incarnation, refusal: problem.refusal },
       });
     }
-    const hasMoved = this.#met.get(broker)?.address !== address;
+    const hasMoved = this.#admitted.get(broker)?.address !== address;
     const { featureLevel, kafkaAddress, outside } = peer;
-    this.#met.set(broker, { incarnation, featureLevel, address, kafkaAddress, outside });
+    this.#admitted.set(broker, { incarnation, featureLevel, address, kafkaAddress, outside });
     const isUnregistered = this.#isNewer(peer) && this.#unregistered.size < UNREGISTERED_MAX;
     if (isUnregistered) this.#unregistered.set(broker, peer.metadataIndex);
     if (isUnregistered || hasMoved) this.changed();
@@ -191,8 +196,8 @@ export class Peers {
         return { refusal: 'REMOVED', text: `broker ${broker} was removed from the cluster` };
       }
       if (this.#assumed().includes(broker)) return undefined;
-      const unsure = this.#view.unsure();
-      if (unsure !== undefined) throw unsure;
+      const staleMetadataError = this.#view.staleMetadataError();
+      if (staleMetadataError !== undefined) throw staleMetadataError;
       return unknown;
     }
     const other = registered.incarnation !== '' && registered.incarnation !== incarnation;
@@ -206,20 +211,20 @@ export class Peers {
    * original is detected, so it first gets a retriable error. It is rejected as a duplicate only if the original
    * acknowledges a later heartbeat.
    */
-  #doubleOf({ broker, peerAddress: address }: PeerIdentity): Problem | undefined {
-    const known = this.#met.get(broker);
+  #checkDuplicate({ broker, peerAddress: address }: PeerIdentity): Problem | undefined {
+    const known = this.#admitted.get(broker);
     if (known === undefined || known.address === address) return undefined;
     const heartbeats = this.#view.heartbeats(broker);
     if (heartbeats === undefined) {
-      this.#doubles.delete(broker);
+      this.#duplicates.delete(broker);
       return undefined;
     }
     const text = `broker ${broker} is already running at ${known.address}`;
-    const double = this.#doubles.get(broker);
-    if (double?.address === address && heartbeats.confirmed > double.heartbeat) {
+    const duplicate = this.#duplicates.get(broker);
+    if (duplicate?.address === address && heartbeats.confirmed > duplicate.heartbeat) {
       return { refusal: 'RUNS_ELSEWHERE', text };
     }
-    if (double?.address !== address) this.#doubles.set(broker, { address, heartbeat: heartbeats.sent });
+    if (duplicate?.address !== address) this.#duplicates.set(broker, { address, heartbeat: heartbeats.sent });
     throw new BellwetherError('CONNECTION_FAILED', text, { metadata: { broker } });
   }
 
@@ -246,7 +251,7 @@ export class Peers {
     return state().brokers.has(self) ? [] : [...addressBook.keys()];
   }
 
-  #compare(): void {
+  #reconcile(): void {
     const { self, state, metadataIndex } = this.#view;
     const registered = state().brokers;
     for (const id of registered.keys()) this.#seen.add(id);
@@ -259,31 +264,32 @@ export class Peers {
     wanted.delete(self);
     // Disconnect peers that connected before the feature level rose above theirs. They are rejected when they
     // reconnect.
-    for (const [id, { featureLevel }] of this.#met) if (featureLevel < state().featureLevel) this.#drop(id);
+    for (const [id, { featureLevel }] of this.#admitted)
+      if (featureLevel < state().featureLevel) this.#drop(id);
     // Include admitted peers that have inbound streams but that this broker never connected to.
-    for (const id of new Set([...this.#peers.keys(), ...this.#met.keys()])) {
+    for (const id of new Set([...this.#peers.keys(), ...this.#admitted.keys()])) {
       if (!wanted.has(id)) this.#drop(id);
     }
-    for (const id of wanted) this.#keep(id, caughtUpWith.has(id));
+    for (const id of wanted) this.#ensureConnected(id, caughtUpWith.has(id));
   }
 
-  #keep(id: BrokerId, caughtUp: boolean): void {
+  #ensureConnected(id: BrokerId, caughtUp: boolean): void {
     const registered = this.#view.state().brokers.get(id)?.incarnation ?? '';
     const before = this.#peers.get(id)?.registered;
     // Skip the incarnation check for a peer with newer metadata, because the local registration may be outdated.
     if ((registered !== before || caughtUp) && !this.#unregistered.has(id)) {
-      if (isAnother(this.#met.get(id)?.incarnation, before ?? '', registered)) this.#drop(id);
+      if (isOtherIncarnation(this.#admitted.get(id)?.incarnation, before ?? '', registered)) this.#drop(id);
     }
     const addresses = this.#addresses(id);
-    const kept = this.#peers.get(id);
+    const existing = this.#peers.get(id);
     this.#peers.set(id, { registered, addresses });
-    if (kept === undefined || !same(kept.addresses, addresses)) this.#view.connect(id, addresses);
+    if (existing === undefined || !same(existing.addresses, addresses)) this.#view.connect(id, addresses);
   }
 
   #drop(id: BrokerId): void {
     this.#peers.delete(id);
-    this.#met.delete(id);
-    this.#doubles.delete(id);
+    this.#admitted.delete(id);
+    this.#duplicates.delete(id);
     this.#view.disconnect(id);
   }
 
@@ -296,16 +302,16 @@ export class Peers {
     const candidates = [
       state().brokers.get(id)?.peerAddress,
       addressBook.get(id),
-      this.#met.get(id)?.address,
+      this.#admitted.get(id)?.address,
     ].filter((address): address is string => address !== undefined && address !== '');
     return [...new Set(candidates)];
   }
 }
 
 /** Returns whether the open streams may belong to a different incarnation than the registered one (I21). */
-function isAnother(met: string | undefined, before: string, registered: string): boolean {
+function isOtherIncarnation(admitted: string | undefined, before: string, registered: string): boolean {
   if (registered === '') return before !== '';
-  return met === undefined ? before !== '' && before !== registered : met !== registered;
+  return admitted === undefined ? before !== '' && before !== registered : admitted !== registered;
 }
 
 function same(a: readonly string[], b: readonly string[]): boolean {
@@ -319,7 +325,7 @@ export interface PeersParts {
   readonly liveness: Liveness;
   readonly cluster: ClusterHost;
   readonly isServing: () => boolean;
-  readonly unsure: PeersView['unsure'];
+  readonly staleMetadataError: PeersView['staleMetadataError'];
 }
 
 /** Creates a broker's peer set and connects it to the transport and to failure detection. */
@@ -331,7 +337,7 @@ export function peersOf({ options, clock, transport, liveness, cluster, ...broke
     addressBook: options.peerAddresses,
     state: () => cluster.state,
     metadataIndex: () => cluster.appliedIndex,
-    unsure: broker.unsure,
+    staleMetadataError: broker.staleMetadataError,
     defer: (run) => {
       clock.defer(() => {
         if (broker.isServing()) run();

@@ -18,7 +18,7 @@ export function integer(min: number, max: number): (text: string) => number {
 }
 
 /** A position in a partition, specified as a record timestamp. */
-export interface Moment {
+export interface TimestampPosition {
   readonly timestampMs: number;
 }
 
@@ -26,7 +26,7 @@ export interface Moment {
  * Parses `@TIME`, where TIME is milliseconds since the Unix epoch, an ISO 8601 time with a time zone, or a date
  * (midnight UTC). Returns undefined if the text does not start with `@`.
  */
-export function moment(text: string): Moment | undefined {
+export function timestampPosition(text: string): TimestampPosition | undefined {
   if (!text.startsWith('@')) return undefined;
   const time = text.slice(1);
   const isIso = /^\d{4}-\d{2}-\d{2}(T\d{2}:\d{2}(:\d{2}(\.\d{1,9})?)?(Z|[+-]\d{2}:\d{2}))?$/.test(time);
@@ -38,8 +38,8 @@ export function moment(text: string): Moment | undefined {
 }
 
 /** Parses an offset, `earliest`, `latest` or `@TIME`. */
-export function offsetOrMoment(text: string): number | 'earliest' | 'latest' | Moment {
-  const time = moment(text);
+export function offsetOrTimestamp(text: string): number | 'earliest' | 'latest' | TimestampPosition {
+  const time = timestampPosition(text);
   if (time !== undefined) return time;
   if (text === 'earliest' || text === 'latest' || /^\d{1,15}$/.test(text)) return offsetOrPosition(text);
   throw new InvalidArgumentError('It must be an offset, "earliest", "latest" or @TIME.');

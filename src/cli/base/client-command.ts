@@ -14,7 +14,7 @@ const TIMEOUT_DEFAULT_MS = 10_000;
 const TIMEOUT_MAX_MS = 3_600_000;
 
 /** Time in milliseconds that a request is retried before the command prints a notice on stderr. */
-const WAIT_TOLD_MS = 1_000;
+const RETRY_NOTICE_MS = 1_000;
 
 /** The common client flags, as parsed by Commander. */
 interface ClientFlags {
@@ -73,9 +73,9 @@ export async function withClient(
   const format = flags.output ?? 'table';
   const timeoutMs = flags.timeoutMs ?? TIMEOUT_DEFAULT_MS;
   const client = await connect({
-    ...(await clusterOf(io, command)),
+    ...(await connectionOptions(io, command)),
     timeoutMs,
-    onRetry: flags.quiet === true ? () => undefined : waitTold(io.stderr),
+    onRetry: flags.quiet === true ? () => undefined : retryNotice(io.stderr),
   });
   try {
     await work({ io, client, timeoutMs, format, print: (report) => print(io.stdout, format, report) });
@@ -88,11 +88,11 @@ export async function withClient(
  * Returns a retry listener that prints one notice when a request has been retried for `RETRY_NOTICE_MS`, so that
  * the command does not appear to hang.
  */
-function waitTold(err: CliOutput): RetryListener {
-  let isTold = false;
+function retryNotice(err: CliOutput): RetryListener {
+  let hasReported = false;
   return ({ reason, message }, elapsedMs) => {
-    if (isTold || elapsedMs < WAIT_TOLD_MS) return;
-    isTold = true;
+    if (hasReported || elapsedMs < RETRY_NOTICE_MS) return;
+    hasReported = true;
     const text = `bellwether: still retrying after ${(elapsedMs / 1000).toFixed(1)} s: ${reason}: ${message}\n`;
     // On a terminal, erase the status line before printing the notice.
     void err.write(err.isTty ? `\r\u001b[K${text}` : text).catch(() => undefined);
@@ -100,13 +100,13 @@ function waitTold(err: CliOutput): RetryListener {
 }
 
 /** Returns the bootstrap brokers, TLS files and token from the command's flags or the environment. */
-export async function clusterOf(
+export async function connectionOptions(
   io: CliIo,
   command: Command,
 ): Promise<Pick<ConnectOptions, 'brokers' | 'tls' | 'token'>> {
   const flags = mergedFlags(command);
   const brokers = flags.bootstrap ?? bootstrapOfEnvironment(io, command);
-  const cluster = { brokers, ...securityOf(io, command) };
+  const cluster = { brokers, ...tlsOptions(io, command) };
   const path = flags.tokenFile ?? io.env['BELLWETHER_TOKEN_FILE'];
   if (path === undefined) return cluster;
   try {
@@ -126,7 +126,7 @@ export function formatOf(command: Command): Format {
 /**
  * Returns the TLS options from the flags, falling back to the environment. The result is empty if no file is set.
  */
-function securityOf({ env }: CliIo, command: Command): Pick<ConnectOptions, 'tls'> {
+function tlsOptions({ env }: CliIo, command: Command): Pick<ConnectOptions, 'tls'> {
   const { tlsCa, tlsCert, tlsKey } = mergedFlags(command);
   const files = {
     ca: tlsCa ?? env['BELLWETHER_TLS_CA'],
@@ -138,7 +138,7 @@ function securityOf({ env }: CliIo, command: Command): Pick<ConnectOptions, 'tls
 }
 
 /** Returns whether `--bootstrap` was given before or after the command name. Ignores BELLWETHER_BOOTSTRAP. */
-export function saysBootstrap(command: Command): boolean {
+export function hasBootstrapFlag(command: Command): boolean {
   return mergedFlags(command).bootstrap !== undefined;
 }
 

@@ -1,9 +1,9 @@
 /** Prints command results to stdout as a table or as JSON, and errors to stderr. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { AnomalyError, ToldError, UnhealthyError } from './answer-errors.js';
+import { AnomalyError, AlreadyReportedError, UnhealthyError } from './command-errors.js';
 import type { CliOutput } from './io.js';
 import { UnfinishedError } from './progress.js';
-import { drawn } from './table.js';
+import { renderTable } from './table.js';
 
 /** Valid values of `--output`. */
 export const FORMATS = ['table', 'json'] as const;
@@ -33,7 +33,7 @@ export interface Report {
 const NULL_TEXT = '\\N';
 
 /** Placeholder for a missing value in a terminal table. */
-const NULL_DRAWN = '-';
+const NULL_IN_TABLE = '-';
 
 const ESCAPES: Readonly<Record<string, string>> = { '\\': '\\\\', '\t': '\\t', '\n': '\\n', '\r': '\\r' };
 
@@ -46,9 +46,9 @@ export async function print(out: CliOutput, format: Format, report: Report): Pro
   if (format === 'json') return out.write(`${JSON.stringify(document)}\n`);
   if (out.isTty) {
     const table = ({ head, rows }: Section) =>
-      drawn(
+      renderTable(
         head,
-        rows.map((row) => row.map((cell) => cellText(cell, NULL_DRAWN))),
+        rows.map((row) => row.map((cell) => cellText(cell, NULL_IN_TABLE))),
         out.columns,
       );
     return out.write(prose ?? sections.map(table).join(''));
@@ -87,9 +87,9 @@ export async function printError(err: CliOutput, error: unknown): Promise<void> 
     await err.write(`bellwether: ${reason}: ${message}\n  outcome ${outcome}. ${row.action}\n`);
     return;
   }
-  if (error instanceof ToldError) return;
-  const isAnswer = [UnfinishedError, UnhealthyError, AnomalyError].some((kind) => error instanceof kind);
-  if (isAnswer && error instanceof Error) return err.write(`bellwether: ${error.message}\n`);
+  if (error instanceof AlreadyReportedError) return;
+  const isExpected = [UnfinishedError, UnhealthyError, AnomalyError].some((kind) => error instanceof kind);
+  if (isExpected && error instanceof Error) return err.write(`bellwether: ${error.message}\n`);
   // Any other error is a bug, so print the stack trace for the bug report.
   await err.write(`bellwether: INTERNAL: ${error instanceof Error ? String(error.stack) : String(error)}\n`);
 }

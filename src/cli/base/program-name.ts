@@ -12,11 +12,11 @@ const LAUNCHER = fileURLToPath(new URL('../../../../bin/bellwether', import.meta
 export function programName(
   called = process.argv[1] ?? LAUNCHER,
   launcher = LAUNCHER,
-  folder = process.cwd(),
+  cwd = process.cwd(),
 ): string {
   if (/[/\\]node_modules[/\\]/.test(called)) return 'npx bellwether';
   if (called !== launcher) return 'bellwether';
-  const path = relative(folder, launcher);
+  const path = relative(cwd, launcher);
   const shown = path.startsWith('..') || isAbsolute(path) ? launcher : path;
   return `node ${/\s/.test(shown) ? JSON.stringify(shown) : shown}`;
 }

@@ -6,7 +6,7 @@ import type { CliOutput } from './io.js';
 import { programName } from './program-name.js';
 
 /** Polling interval in milliseconds. */
-const LOOK_MS = 200;
+const POLL_INTERVAL_MS = 200;
 
 const TIMEOUT_DEFAULT_S = 600;
 const TIMEOUT_MAX_S = 86_400;
@@ -18,7 +18,7 @@ export interface WaitFlags {
 }
 
 /** The result of polling an operation once. */
-export interface Look {
+export interface PollResult {
   readonly done: boolean;
   /** Short description of the operation's progress. */
   readonly text: string;
@@ -26,10 +26,10 @@ export interface Look {
 
 /** Thrown when `--timeout` expires. The operation continues in the cluster. */
 export class UnfinishedError extends Error {
-  constructor(timeoutS: number, text: string, showing: string) {
+  constructor(timeoutS: number, text: string, statusCommand: string) {
     super(
       `timed out after ${timeoutS} s: ${text}\n` +
-        `  The operation continues in the background and need not be repeated. Run "${programName()} ${showing}" to check its progress.`,
+        `  The operation continues in the background and need not be repeated. Run "${programName()} ${statusCommand}" to check its progress.`,
     );
     this.name = 'UnfinishedError';
   }
@@ -55,19 +55,20 @@ export function withWaitFlags(command: Command): Command {
 export async function untilDone(
   err: CliOutput,
   { timeout = TIMEOUT_DEFAULT_S }: WaitFlags,
-  showing: string,
-  look: () => Promise<Look>,
+  statusCommand: string,
+  poll: () => Promise<PollResult>,
 ): Promise<void> {
   const deadlineMs = performance.now() + timeout * 1000;
   let shown = '';
   try {
     for (;;) {
-      const { done, text } = await look();
+      const { done, text } = await poll();
       if (text !== shown) await err.write(err.isTty ? `\r\u001b[K${text}` : `${text}\n`);
       shown = text;
       if (done) return;
-      if (performance.now() + LOOK_MS >= deadlineMs) throw new UnfinishedError(timeout, text, showing);
-      await pause(LOOK_MS);
+      if (performance.now() + POLL_INTERVAL_MS >= deadlineMs)
+        throw new UnfinishedError(timeout, text, statusCommand);
+      await pause(POLL_INTERVAL_MS);
     }
   } finally {
     if (err.isTty && shown !== '') await err.write('\n');

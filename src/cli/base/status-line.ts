@@ -31,6 +31,6 @@ export class StatusLine {
 }
 
 /** Formats a count with a singular or plural noun, such as "1 record" or "12 records". */
-export function counted(count: number, noun: string): string {
+export function pluralize(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }

@@ -5,13 +5,13 @@ import Table from 'cli-table3';
 export const COLUMNS_DEFAULT = 80;
 
 /** Characters that each column needs in addition to its content: one border and two spaces of padding. */
-const FRAME_OF_CELL = 3;
+const CELL_OVERHEAD = 3;
 
 /**
  * Renders a table with borders. If the table is too wide, long cells are wrapped. If it still does not fit, each
  * row is printed as a block of name and value lines.
  */
-export function drawn(
+export function renderTable(
   head: readonly string[],
   rows: readonly (readonly string[])[],
   columns = COLUMNS_DEFAULT,
@@ -31,11 +31,12 @@ function widthsWithin(rows: readonly (readonly string[])[], columns: number): nu
       Math.max(...rows.flatMap((row) => of(row[column] ?? '').map(({ length }) => length))),
     );
   const widths = widest((cell) => cell.split('\n'));
-  const least = widest(words);
-  const room = columns - 1 - FRAME_OF_CELL * head.length;
-  while (widths.reduce((sum, width) => sum + width, 0) > room) {
+  const minWidths = widest(words);
+  const availableWidth = columns - 1 - CELL_OVERHEAD * head.length;
+  while (widths.reduce((sum, width) => sum + width, 0) > availableWidth) {
     const widestLeft = widths.reduce(
-      (best, width, column) => (width > (least[column] ?? 0) && width > (widths[best] ?? 0) ? column : best),
+      (best, width, column) =>
+        width > (minWidths[column] ?? 0) && width > (widths[best] ?? 0) ? column : best,
       -1,
     );
     const width = widths[widestLeft];

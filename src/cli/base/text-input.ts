@@ -23,17 +23,17 @@ export function fileSource(path: string, command: Command): TextSource {
 }
 
 /** The encoding that the byte-order mark indicates, or `plain` if there is no mark. */
-type Form = 'plain' | 'utf-8' | 'utf-16le' | 'utf-16be';
+type Encoding = 'plain' | 'utf-8' | 'utf-16le' | 'utf-16be';
 
-const MARKS: readonly (readonly [Exclude<Form, 'plain'>, readonly number[]])[] = [
+const BYTE_ORDER_MARKS: readonly (readonly [Exclude<Encoding, 'plain'>, readonly number[]])[] = [
   ['utf-8', [0xef, 0xbb, 0xbf]],
   ['utf-16le', [0xff, 0xfe]],
   ['utf-16be', [0xfe, 0xff]],
 ];
 
 /** Minimum and maximum number of bytes examined to detect UTF-16 without a byte-order mark. */
-const LOOKED_AT_MIN = 6;
-const LOOKED_AT_MAX = 64;
+const DETECT_BYTES_MIN = 6;
+const DETECT_BYTES_MAX = 64;
 
 /**
  * Yields the input without its byte-order mark, converting UTF-16 to UTF-8.
@@ -44,7 +44,7 @@ const LOOKED_AT_MAX = 64;
  */
 export async function* textInput(
   input: AsyncIterable<Uint8Array>,
-  note: (text: string) => void,
+  onNotice: (text: string) => void,
 ): AsyncGenerator<Uint8Array, void> {
   /** Leading bytes, buffered until the encoding is known. */
   let first: Buffer = Buffer.alloc(0);
@@ -57,24 +57,27 @@ export async function* textInput(
     }
     first = Buffer.concat([first, chunk]);
     const start = first;
-    if (MARKS.some(([, mark]) => beginsLike(start, mark) === 'perhaps')) continue;
-    const [form, mark] = MARKS.find(([, each]) => beginsLike(start, each) === 'yes') ?? ['plain', []];
-    if (form === 'plain') checkNoUtf16(first);
-    else note(form === 'utf-8' ? 'skipped the byte-order mark' : 'converting the input from UTF-16');
-    if (form === 'utf-16le' || form === 'utf-16be') decode = decoderOf(form);
+    if (BYTE_ORDER_MARKS.some(([, mark]) => matchPrefix(start, mark) === 'perhaps')) continue;
+    const [encoding, mark] = BYTE_ORDER_MARKS.find(([, each]) => matchPrefix(start, each) === 'yes') ?? [
+      'plain',
+      [],
+    ];
+    if (encoding === 'plain') checkNoUtf16(first);
+    else onNotice(encoding === 'utf-8' ? 'skipped the byte-order mark' : 'converting the input from UTF-16');
+    if (encoding === 'utf-16le' || encoding === 'utf-16be') decode = decoderOf(encoding);
     isKnown = true;
     yield decode(start.subarray(mark.length));
   }
   if (!isKnown && first.length > 0) yield first;
 }
 
-function beginsLike(bytes: Uint8Array, mark: readonly number[]): 'yes' | 'no' | 'perhaps' {
+function matchPrefix(bytes: Uint8Array, mark: readonly number[]): 'yes' | 'no' | 'perhaps' {
   if (!mark.slice(0, bytes.length).every((byte, index) => bytes[index] === byte)) return 'no';
   return bytes.length < mark.length ? 'perhaps' : 'yes';
 }
 
-function decoderOf(form: 'utf-16le' | 'utf-16be'): (chunk: Uint8Array) => Uint8Array {
-  const decoder = new TextDecoder(form);
+function decoderOf(encoding: 'utf-16le' | 'utf-16be'): (chunk: Uint8Array) => Uint8Array {
+  const decoder = new TextDecoder(encoding);
   return (chunk) => Buffer.from(decoder.decode(chunk, { stream: true }));
 }
 
@@ -83,11 +86,11 @@ function decoderOf(form: 'utf-16le' | 'utf-16be'): (chunk: Uint8Array) => Uint8A
  * newline bytes would corrupt every record.
  */
 function checkNoUtf16(first: Uint8Array): void {
-  const bytes = first.subarray(0, Math.min(LOOKED_AT_MAX, first.length - (first.length % 2)));
-  if (bytes.length < LOOKED_AT_MIN) return;
+  const bytes = first.subarray(0, Math.min(DETECT_BYTES_MAX, first.length - (first.length % 2)));
+  if (bytes.length < DETECT_BYTES_MIN) return;
   const isZero = (odd: number): boolean => bytes.every((byte, index) => (index % 2 === odd) === (byte === 0));
-  const form = isZero(1) ? 'UTF-16LE' : isZero(0) ? 'UTF-16BE' : undefined;
-  if (form === undefined) return;
-  const message = `the input appears to be ${form} without a byte-order mark: convert it first, for example with iconv -f ${form} -t UTF-8`;
-  throw new BellwetherError('INVALID_REQUEST', message, { metadata: { field: 'stdin', encoding: form } });
+  const encoding = isZero(1) ? 'UTF-16LE' : isZero(0) ? 'UTF-16BE' : undefined;
+  if (encoding === undefined) return;
+  const message = `the input appears to be ${encoding} without a byte-order mark: convert it first, for example with iconv -f ${encoding} -t UTF-8`;
+  throw new BellwetherError('INVALID_REQUEST', message, { metadata: { field: 'stdin', encoding } });
 }

@@ -1,12 +1,12 @@
 /** `bellwether export` and `import`: back up and restore a cluster or selected topics as JSON lines. */
 import type { Command } from 'commander';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { ToldError } from '../base/answer-errors.js';
+import { AlreadyReportedError } from '../base/command-errors.js';
 import { type Counts, exportCluster, importCluster, noCounts } from '../records/backup.js';
 import { withClient, withClientFlags } from '../base/client-command.js';
 import type { CliIo } from '../base/io.js';
 import { nonEmpty } from '../base/arguments.js';
-import { counted } from '../base/status-line.js';
+import { pluralize } from '../base/status-line.js';
 import { fileSource, textInput } from '../base/text-input.js';
 
 export function addBackupCommands(program: Command, io: CliIo): void {
@@ -29,19 +29,19 @@ export function addBackupCommands(program: Command, io: CliIo): void {
       const source = file === undefined ? io : fileSource(file, command);
       return withClient(io, command, async ({ client }) => {
         const counts = noCounts();
-        const note = (text: string): void => void io.stderr.write(`bellwether: ${text}\n`);
+        const warn = (text: string): void => void io.stderr.write(`bellwether: ${text}\n`);
         try {
-          await importCluster(client, textInput(source.stdin, note), counts);
+          await importCluster(client, textInput(source.stdin, warn), counts);
         } catch (error) {
           if (!(error instanceof BellwetherError) || Object.values(counts).every((count) => count === 0)) {
             throw error;
           }
           // Omit the error's outcome: it describes only the last request, and earlier requests were applied.
-          note(`${error.reason}: ${error.message}`);
-          note(
+          warn(`${error.reason}: ${error.message}`);
+          warn(
             `the import is incomplete (${summary(counts)} so far): delete the imported topics before you retry`,
           );
-          throw new ToldError();
+          throw new AlreadyReportedError();
         } finally {
           source.closeStdin();
         }
@@ -51,6 +51,10 @@ export function addBackupCommands(program: Command, io: CliIo): void {
 }
 
 function summary({ topics, records, offsets, users }: Counts): string {
-  const parts = [counted(topics, 'topic'), counted(records, 'record'), counted(offsets, 'committed offset')];
-  return [...parts, counted(users, 'user')].join(', ');
+  const parts = [
+    pluralize(topics, 'topic'),
+    pluralize(records, 'record'),
+    pluralize(offsets, 'committed offset'),
+  ];
+  return [...parts, pluralize(users, 'user')].join(', ');
 }

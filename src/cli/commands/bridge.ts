@@ -6,9 +6,9 @@
 import type { Command } from 'commander';
 import type { OpenCluster } from '../../bridge/session.js';
 import type { ConnectOptions } from '../../client/index.js';
-import { ToldError } from '../base/answer-errors.js';
+import { AlreadyReportedError } from '../base/command-errors.js';
 import { addresses } from '../base/arguments.js';
-import { clusterOf } from '../base/client-command.js';
+import { connectionOptions } from '../base/client-command.js';
 import type { CliIo } from '../base/io.js';
 import { stopSignal } from '../base/stop-signal.js';
 
@@ -42,10 +42,10 @@ export function addBridgeCommand(program: Command, io: CliIo): void {
         openCluster:
           flags.brokers === undefined
             ? embedded(io, flags.followNetwork === true)
-            : running({ ...(await clusterOf(io, command)), brokers: flags.brokers }),
+            : running({ ...(await connectionOptions(io, command)), brokers: flags.brokers }),
       });
       stop.dispose();
-      if (exitCode !== 0) throw new ToldError();
+      if (exitCode !== 0) throw new AlreadyReportedError();
     });
 }
 

@@ -1,16 +1,16 @@
 /** `bellwether broker list|add|remove|replace|can-stop`: manages cluster membership. */
 import type { Command } from 'commander';
 import { namedAddress, nonEmpty, type NamedAddress } from '../base/arguments.js';
-import { ToldError } from '../base/answer-errors.js';
+import { AlreadyReportedError } from '../base/command-errors.js';
 import { withClient, withClientFlags } from '../base/client-command.js';
 import type { Context } from '../base/client-command.js';
 import type { BrokerDescription } from '../../client/index.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { CliIo } from '../base/io.js';
 import { RELEASE_HEAD, releaseColumns } from '../reports/release-columns.js';
-import { type Look, untilDone, type WaitFlags, withWaitFlags } from '../base/progress.js';
+import { type PollResult, untilDone, type WaitFlags, withWaitFlags } from '../base/progress.js';
 
-const SHOWING = 'broker list';
+const STATUS_COMMAND = 'broker list';
 
 export function addBrokerCommand(program: Command, io: CliIo): void {
   const broker = program
@@ -83,8 +83,8 @@ async function addBroker(context: Context, { id, address }: NamedAddress, flags:
   await client.admin.addBroker(id, address);
   let status = 'JOINING';
   if (flags.wait) {
-    await untilDone(io.stderr, flags, SHOWING, async () => {
-      status = (await find(context, id))?.status ?? status;
+    await untilDone(io.stderr, flags, STATUS_COMMAND, async () => {
+      status = (await findBroker(context, id))?.status ?? status;
       if (status === 'JOINING') return { done: false, text: `${id} was added; waiting for it to start` };
       return { done: true, text: `${id} is ${status}` };
     });
@@ -94,13 +94,13 @@ async function addBroker(context: Context, { id, address }: NamedAddress, flags:
 
 async function removeBroker(context: Context, id: string, flags: WaitFlags): Promise<void> {
   const { io, client } = context;
-  const partitions = (await known(context, id)).replicaCount;
+  const partitions = (await requireBroker(context, id)).replicaCount;
   await client.admin.removeBroker(id);
   let left = partitions;
   let removed = false;
   if (flags.wait) {
-    await untilDone(io.stderr, flags, SHOWING, async () => {
-      const broker = await find(context, id);
+    await untilDone(io.stderr, flags, STATUS_COMMAND, async () => {
+      const broker = await findBroker(context, id);
       removed = broker === undefined;
       left = Math.min(broker?.replicaCount ?? 0, partitions);
       const moved = `moved ${partitions - left}/${partitions} partitions off ${id}`;
@@ -113,13 +113,13 @@ async function removeBroker(context: Context, id: string, flags: WaitFlags): Pro
 
 async function replaceBroker(context: Context, id: string, flags: WaitFlags): Promise<void> {
   const { io, client } = context;
-  const { incarnation, replicaCount: partitions } = await known(context, id);
+  const { incarnation, replicaCount: partitions } = await requireBroker(context, id);
   await client.admin.replaceBroker(id);
   let status: BrokerDescription['status'] = 'REPLACING';
   let left = partitions;
   if (flags.wait) {
-    await untilDone(io.stderr, flags, SHOWING, async (): Promise<Look> => {
-      const [broker, reassignments] = [await find(context, id), await client.admin.listReassignments()];
+    await untilDone(io.stderr, flags, STATUS_COMMAND, async (): Promise<PollResult> => {
+      const [broker, reassignments] = [await findBroker(context, id), await client.admin.listReassignments()];
       // The responding broker's metadata may be stale. A new incarnation also proves that the replacement is
       // complete.
       const done = broker?.status === 'JOINING' || (broker?.incarnation ?? incarnation) !== incarnation;
@@ -144,15 +144,15 @@ async function printStopCheck({ client, print }: Context, id: string): Promise<v
       ...(canStop ? [] : [{ name: 'blocked', head: ['topic', 'partition'], rows }]),
     ],
   });
-  if (!canStop) throw new ToldError();
+  if (!canStop) throw new AlreadyReportedError();
 }
 
-async function find({ client }: Context, id: string): Promise<BrokerDescription | undefined> {
+async function findBroker({ client }: Context, id: string): Promise<BrokerDescription | undefined> {
   return (await client.admin.listBrokers()).find((broker) => broker.id === id);
 }
 
-async function known(context: Context, id: string): Promise<BrokerDescription> {
-  const broker = await find(context, id);
+async function requireBroker(context: Context, id: string): Promise<BrokerDescription> {
+  const broker = await findBroker(context, id);
   if (broker !== undefined) return broker;
   throw new BellwetherError('BROKER_NOT_FOUND', `broker ${id} is not a member of the cluster`, {
     metadata: { broker: id },

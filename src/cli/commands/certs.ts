@@ -1,8 +1,13 @@
 /** `bellwether certs`: creates and checks TLS certificates for brokers and users. */
 import { type Command, InvalidArgumentError } from 'commander';
 import { addressProblem, isBrokerName, isUserName } from '../../base/config.js';
-import { addBroker, addUser, DAYS_DEFAULT, initAuthority } from '../../security/certificate-folder.js';
-import { ToldError } from '../base/answer-errors.js';
+import {
+  addBroker,
+  addUser,
+  VALIDITY_DAYS_DEFAULT,
+  initAuthority,
+} from '../../security/certificate-directory.js';
+import { AlreadyReportedError } from '../base/command-errors.js';
 import { addresses, integer } from '../base/arguments.js';
 import type { CliIo } from '../base/io.js';
 import { print } from '../base/output.js';
@@ -16,7 +21,7 @@ interface Days {
 }
 
 export function addCertsCommand(program: Command, io: CliIo): void {
-  const say = (text: string): Promise<void> => io.stdout.write(`${text}\n`);
+  const printLine = (text: string): Promise<void> => io.stdout.write(`${text}\n`);
   const certs = program.command('certs').description('Create and check TLS certificates.');
   certs
     .command('check <dir> [address...]')
@@ -29,7 +34,7 @@ export function addCertsCommand(program: Command, io: CliIo): void {
       const rows = checks.map(({ subject, ok, message }) => [subject, ok, message]);
       const sections = [{ name: 'check', head: ['subject', 'ok', 'message'], rows }];
       await print(io.stdout, 'table', { document: { checks }, sections });
-      if (checks.some(({ ok }) => !ok)) throw new ToldError();
+      if (checks.some(({ ok }) => !ok)) throw new AlreadyReportedError();
     });
   certs
     .command('init <dir>')
@@ -37,7 +42,7 @@ export function addCertsCommand(program: Command, io: CliIo): void {
     .action(async (dir: string) => {
       await initAuthority(dir);
       await addUser(dir, FIRST_USER);
-      await say(
+      await printLine(
         `Created a CA in ${dir}. Its ca.key signs all certificates: do not store it on a broker host.`,
       );
     });
@@ -51,7 +56,7 @@ export function addCertsCommand(program: Command, io: CliIo): void {
     .action(
       async (dir: string, id: string, { names, days }: Days & { readonly names: readonly string[] }) => {
         if (!isBrokerName(id)) certs.error(`error: "${id}" is not a valid broker ID`);
-        await say(`Start broker ${id} with --tls-dir ${await addBroker(dir, id, names, days)}`);
+        await printLine(`Start broker ${id} with --tls-dir ${await addBroker(dir, id, names, days)}`);
       },
     );
   withDays(certs.command('user <dir> <name>'))
@@ -59,7 +64,7 @@ export function addCertsCommand(program: Command, io: CliIo): void {
     .action(async (dir: string, name: string, { days }: Days) => {
       if (!isUserName(name)) certs.error(`error: "${name}" is not a valid user name`);
       const { ca, cert, key } = await addUser(dir, name, days);
-      await say(
+      await printLine(
         `To use the certificate, run commands with --tls-ca ${ca} --tls-cert ${cert} --tls-key ${key}`,
       );
     });
@@ -67,7 +72,7 @@ export function addCertsCommand(program: Command, io: CliIo): void {
 
 function withDays(command: Command): Command {
   const help = `validity period in days: 1 to ${DAYS_MAX}`;
-  return command.option('--days <n>', help, integer(1, DAYS_MAX), DAYS_DEFAULT);
+  return command.option('--days <n>', help, integer(1, DAYS_MAX), VALIDITY_DAYS_DEFAULT);
 }
 
 function hosts(text: string): readonly string[] {

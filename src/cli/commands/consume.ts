@@ -6,10 +6,10 @@ import { type Context, withClient, withClientFlags } from '../base/client-comman
 import { delimiter } from '../records/escapes.js';
 import { type CliIo, OutputClosedError } from '../base/io.js';
 import { jsonBytes } from '../base/output.js';
-import { type Reading, readPartitions } from '../records/partition-readers.js';
-import { extentOf, type Position, positionFlag } from '../records/positions.js';
+import { type PartitionCursor, readPartitions } from '../records/partition-readers.js';
+import { resolveOffsetRange, type Position, positionFlag } from '../records/positions.js';
 import { type RecordFormat, recordFormat } from '../records/record-format.js';
-import { counted, StatusLine } from '../base/status-line.js';
+import { pluralize, StatusLine } from '../base/status-line.js';
 import { stopSignal } from '../base/stop-signal.js';
 import { INT32_MAX } from '../../base/limits.js';
 
@@ -58,7 +58,7 @@ export function addConsumeCommand(program: Command, io: CliIo): void {
       const formats = [flags.format, flags.json, flags.keyDelimiter].filter((flag) => flag !== undefined);
       if (formats.length > 1)
         command.error('error: --format, --json and --key-delimiter are mutually exclusive');
-      const format = compiled(flags, command);
+      const format = compileFormat(flags, command);
       return withClient(io, command, (context) => consume(context, topic, flags, format));
     });
 }
@@ -71,8 +71,8 @@ async function consume(context: Context, topic: string, flags: Flags, format: Re
   void signal.received.then(() => stop.abort());
   const status = new StatusLine(io.stderr);
   let [records, bytes] = [0, 0];
-  const summary = (): string => `${counted(records, 'record')} (${counted(bytes, 'byte')})`;
-  const take = async (partition: number, batch: readonly ConsumedRecord[]): Promise<void> => {
+  const summary = (): string => `${pluralize(records, 'record')} (${pluralize(bytes, 'byte')})`;
+  const onRecords = async (partition: number, batch: readonly ConsumedRecord[]): Promise<void> => {
     const text = Buffer.concat(batch.map((record) => print({ topic, partition, record })));
     await io.stdout.write(text);
     records += batch.length;
@@ -81,45 +81,55 @@ async function consume(context: Context, topic: string, flags: Flags, format: Re
     if (!io.stdout.isTty) status.show(`${summary()} so far`);
   };
   try {
-    const readings = await begin(context, topic, flags);
+    const cursors = await resolvePartitions(context, topic, flags);
     const wanted = (): number => (flags.count ?? Number.POSITIVE_INFINITY) - records;
-    const reading = readPartitions({ client, readings, wanted, take, signal: stop.signal });
+    const reading = readPartitions({
+      client,
+      cursors,
+      wanted,
+      onRecords,
+      signal: stop.signal,
+    });
     reading.catch(() => undefined);
     await Promise.race([reading, signal.received]);
   } catch (error) {
     if (error instanceof OutputClosedError) throw error;
-    await conclude(`${summary()} consumed before the error`);
+    await printSummary(`${summary()} consumed before the error`);
     throw error;
   } finally {
     stop.abort();
     signal.dispose();
     await status.clear();
   }
-  await conclude(`${summary()} consumed`);
+  await printSummary(`${summary()} consumed`);
 
-  async function conclude(text: string): Promise<void> {
+  async function printSummary(text: string): Promise<void> {
     await status.clear();
     if (flags.quiet !== true) await io.stderr.write(`${text}\n`);
   }
 }
 
 /** Returns the partitions to read, each with its start offset and, with `--exit`, its end offset. */
-async function begin({ client }: Context, topic: string, flags: Flags): Promise<Reading[]> {
+async function resolvePartitions(
+  { client }: Context,
+  topic: string,
+  flags: Flags,
+): Promise<PartitionCursor[]> {
   const numbers =
     flags.partition === undefined
       ? (await client.admin.describeTopic(topic)).partitions.map(({ partition }) => partition)
       : [flags.partition];
-  const readings: Reading[] = [];
+  const cursors: PartitionCursor[] = [];
   for (const partition of numbers) {
     const ref = { topic, partition };
-    const { start, end } = await extentOf(client, ref, flags.offset);
-    readings.push({ ref, position: start, end: flags.exit === true ? end : undefined });
+    const { start, end } = await resolveOffsetRange(client, ref, flags.offset);
+    cursors.push({ ref, position: start, end: flags.exit === true ? end : undefined });
   }
-  return readings;
+  return cursors;
 }
 
 /** Compiles the record format from the flags. `--key-delimiter C` is shorthand for the format `%kC%s\n`. */
-function compiled({ format = '%s\\n', keyDelimiter, nullText }: Flags, command: Command): RecordFormat {
+function compileFormat({ format = '%s\\n', keyDelimiter, nullText }: Flags, command: Command): RecordFormat {
   const none = nullText === true ? 'NULL' : '';
   try {
     if (keyDelimiter === undefined) return recordFormat(format, none);

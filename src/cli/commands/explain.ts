@@ -5,7 +5,7 @@ import { integer } from '../base/arguments.js';
 import { withClient, withClientFlags } from '../base/client-command.js';
 import type { CliIo } from '../base/io.js';
 import { changeDocument, changeSection } from '../reports/leadership-report.js';
-import { changeSentence, standingWords, timeText } from '../reports/leadership-words.js';
+import { changeSentence, describeReplica, timeText } from '../reports/leadership-text.js';
 import type { Section } from '../base/output.js';
 import { INT32_MAX } from '../../base/limits.js';
 
@@ -79,14 +79,14 @@ function sections({
 /** Formats the explanation as human-readable text. */
 function prose({ preferredLeader, summary, replicas, changes }: LeaderExplanation): string {
   const width = Math.max(...replicas.map(({ broker }) => broker.length));
-  const standings = replicas.map(
-    (replica) => `  ${replica.broker.padEnd(width)}  ${standingWords(replica, preferredLeader)}\n`,
+  const replicaLines = replicas.map(
+    (replica) => `  ${replica.broker.padEnd(width)}  ${describeReplica(replica, preferredLeader)}\n`,
   );
   const history = changes.map((change) => `  ${timeText(change)}  ${changeSentence(change)}\n`);
   return [
     `${summary}\n`,
     '\nReplicas, in order of preference:\n',
-    ...standings,
+    ...replicaLines,
     ...(history.length === 0 ? [] : ['\nLeader changes, newest first:\n', ...history]),
   ].join('');
 }

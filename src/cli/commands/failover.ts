@@ -30,14 +30,14 @@ export function addFailoverCommand(program: Command, io: CliIo): void {
         const { failedLeader, target, expectedTerm, maxBlockMs, dryRun } = flags;
         const request = { topic, partition, failedLeader, target, expectedTerm, maxBlockMs, dryRun };
         const result = await context.client.partitionFailover(request);
-        const answer = {
+        const fields = {
           new_leader: result.newLeader,
           new_term: result.newTerm,
           failover_ms: result.failoverMs,
           outcome: result.outcome,
         };
         const prose = dryRun === true ? dryRunProse(request, result) : undefined;
-        await printMove(context, answer, result.timeline, prose);
+        await printMove(context, fields, result.timeline, prose);
       }),
     );
 }

@@ -4,7 +4,7 @@ import { integer, nonEmpty } from '../base/arguments.js';
 import { withClient, withClientFlags } from '../base/client-command.js';
 import type { CliIo } from '../base/io.js';
 import { changeDocument, changeSection } from '../reports/leadership-report.js';
-import { changeSentence, timeText } from '../reports/leadership-words.js';
+import { changeSentence, timeText } from '../reports/leadership-text.js';
 import { INT32_MAX } from '../../base/limits.js';
 import { COLUMNS_DEFAULT } from '../base/table.js';
 

@@ -3,7 +3,7 @@ import { Argument, type Command } from 'commander';
 import type { Grant } from '../../client/index.js';
 import { nonEmpty } from '../base/arguments.js';
 import { type Context, withClient, withClientFlags } from '../base/client-command.js';
-import { type Right, RIGHTS } from '../../cluster/users.js';
+import { type Right, PERMISSIONS } from '../../cluster/users.js';
 import type { CliIo } from '../base/io.js';
 
 export function addGrantCommands(program: Command, io: CliIo): void {
@@ -34,7 +34,7 @@ export function addGrantCommands(program: Command, io: CliIo): void {
 function withGrantArguments(command: Command): Command {
   return withClientFlags(command)
     .argument('<user>', 'user name', nonEmpty)
-    .addArgument(new Argument('<right>', 'permission').choices(RIGHTS))
+    .addArgument(new Argument('<right>', 'permission').choices(PERMISSIONS))
     .argument(
       '[names...]',
       'topic names, or consumer group names for "use"; PREFIX* matches all names with that prefix',
@@ -55,11 +55,11 @@ async function printGrants(context: Context, only: string | undefined): Promise<
     document: { grants, rights_hold: rightsHold },
     sections: [{ name: 'grant', head: ['user', 'right', 'name'], rows }],
   });
-  await noteWhetherRightsHold(context, rightsHold);
+  await warnIfAuthorizationDisabled(context, rightsHold);
 }
 
 /** Prints a warning if authorization is disabled, so that the operator does not assume that grants are enforced. */
-export async function noteWhetherRightsHold({ io }: Context, rightsHold: boolean): Promise<void> {
+export async function warnIfAuthorizationDisabled({ io }: Context, rightsHold: boolean): Promise<void> {
   if (rightsHold) return;
   await io.stderr.write(
     'bellwether: authorization is disabled, so all clients have full access; start the brokers with --admins to enable it\n',

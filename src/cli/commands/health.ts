@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { type Context, withClient, withClientFlags } from '../base/client-command.js';
 import type { CliIo } from '../base/io.js';
 import { RELEASE_HEAD, releaseColumns } from '../reports/release-columns.js';
-import { UnhealthyError } from '../base/answer-errors.js';
+import { UnhealthyError } from '../base/command-errors.js';
 
 export function addHealthCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('health'))

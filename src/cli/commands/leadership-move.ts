@@ -28,15 +28,15 @@ export function withMoveFlags(command: Command): Command {
  */
 export function printMove(
   { print }: Context,
-  answer: Readonly<Record<string, string | number>>,
+  fields: Readonly<Record<string, string | number>>,
   timeline: LeadershipTimeline | undefined,
   prose?: string,
 ): Promise<void> {
   const { detectMs, electMs, commitMs, blockedMs } = timeline ?? {};
-  const head = [...Object.keys(answer), 'detect_ms', 'elect_ms', 'commit_ms', 'blocked_ms'];
-  const row = [...Object.values(answer), ...[detectMs, electMs, commitMs, blockedMs].map(tenths)];
+  const head = [...Object.keys(fields), 'detect_ms', 'elect_ms', 'commit_ms', 'blocked_ms'];
+  const row = [...Object.values(fields), ...[detectMs, electMs, commitMs, blockedMs].map(tenths)];
   return print({
-    document: { ...answer, timeline: timelineDocument(timeline) },
+    document: { ...fields, timeline: timelineDocument(timeline) },
     sections: [{ name: 'move', head, rows: [row] }],
     prose,
   });

@@ -3,20 +3,20 @@ import type { Command } from 'commander';
 import { GROUPS_TOPIC } from '../../groups/groups-topic.js';
 import type { BellwetherClient, PartitionRef, StoredOffset } from '../../client/index.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { integer, type Moment, offsetOrMoment } from '../base/arguments.js';
+import { integer, type TimestampPosition, offsetOrTimestamp } from '../base/arguments.js';
 import { withClient, withClientFlags } from '../base/client-command.js';
 import type { Context } from '../base/client-command.js';
 import type { CliIo } from '../base/io.js';
-import { inTurns } from '../../base/in-turns.js';
+import { mapInBatches } from '../../base/map-in-batches.js';
 import type { Section } from '../base/output.js';
 import { offsetOutOfRange } from '../records/offset-error.js';
 import { INT32_MAX } from '../../base/limits.js';
 
 /** Maximum number of partitions in one FetchOffsets or CommitOffsets request. */
-const PARTITIONS_A_CALL = 1_000;
+const PARTITIONS_PER_REQUEST = 1_000;
 
 /** Maximum number of partitions whose earliest and latest offsets are requested concurrently. */
-const BOUNDS_AT_ONCE = 32;
+const LIST_OFFSETS_CONCURRENCY = 32;
 
 interface ListFlags {
   readonly topic?: string;
@@ -25,7 +25,7 @@ interface ListFlags {
 interface ResetFlags {
   readonly topic: string;
   readonly partition?: number;
-  readonly to: number | 'earliest' | 'latest' | Moment;
+  readonly to: number | 'earliest' | 'latest' | TimestampPosition;
   readonly dryRun?: true;
 }
 
@@ -54,7 +54,7 @@ export function addOffsetsCommand(program: Command, io: CliIo): void {
     .requiredOption(
       '--to <earliest|latest|n|@time>',
       'next offset for the group to read; @TIME selects the first record at or after TIME',
-      offsetOrMoment,
+      offsetOrTimestamp,
     )
     .option('--dry-run', 'show the new offsets without committing them')
     .action((group: string, flags: ResetFlags, command: Command) =>
@@ -110,7 +110,7 @@ type ShownOffset = Awaited<ReturnType<typeof withLag>>[number];
  * lag.
  */
 export function withLag(client: BellwetherClient, stored: readonly StoredOffset[]) {
-  return inTurns(stored, BOUNDS_AT_ONCE, async (each) => {
+  return mapInBatches(stored, LIST_OFFSETS_CONCURRENCY, async (each) => {
     const { logStart, highWatermark } = await boundsOf(client, each);
     return {
       topic: each.topic,
@@ -154,7 +154,7 @@ async function reset({ io, client, print }: Context, group: string, flags: Reset
   );
   if (refs.length === 0) throw unknownPartition(topic, partition);
   const stored = new Map((await storedOffsets(client, group, refs)).map((each) => [each.partition, each]));
-  const planned = await inTurns(refs, BOUNDS_AT_ONCE, async (ref) => {
+  const planned = await mapInBatches(refs, LIST_OFFSETS_CONCURRENCY, async (ref) => {
     const { offset: from, generation: before } = stored.get(ref.partition) ?? {};
     const generation = before === undefined ? undefined : before + 1;
     return { ...ref, from, offset: await targetOf(client, ref, to), generation };
@@ -193,7 +193,7 @@ function byGeneration<P extends { readonly generation: number | undefined }>(
   const calls: [number | undefined, P[]][] = [];
   for (const each of planned) {
     const open = calls.find(
-      ([generation, ps]) => generation === each.generation && ps.length < PARTITIONS_A_CALL,
+      ([generation, ps]) => generation === each.generation && ps.length < PARTITIONS_PER_REQUEST,
     );
     if (open === undefined) calls.push([each.generation, [each]]);
     else open[1].push(each);
@@ -215,8 +215,8 @@ async function storedOffsets(
   refs: readonly PartitionRef[],
 ): Promise<StoredOffset[]> {
   const found: StoredOffset[] = [];
-  for (let start = 0; start < refs.length; start += PARTITIONS_A_CALL) {
-    found.push(...(await client.fetchOffsets(group, refs.slice(start, start + PARTITIONS_A_CALL))));
+  for (let start = 0; start < refs.length; start += PARTITIONS_PER_REQUEST) {
+    found.push(...(await client.fetchOffsets(group, refs.slice(start, start + PARTITIONS_PER_REQUEST))));
   }
   return found;
 }

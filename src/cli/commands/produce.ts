@@ -12,7 +12,7 @@ import { lineBatches } from '../records/line-batches.js';
 import type { Cell } from '../base/output.js';
 import { RecordSender } from '../records/record-sender.js';
 import type { Tally } from '../records/record-sender.js';
-import { counted, StatusLine } from '../base/status-line.js';
+import { pluralize, StatusLine } from '../base/status-line.js';
 import { stopSignal } from '../base/stop-signal.js';
 import { fileSource, type TextSource, textInput } from '../base/text-input.js';
 import { INT32_MAX } from '../../base/limits.js';
@@ -82,24 +82,24 @@ async function produceLines(
   const sender = new RecordSender(client, topic, { acks, deliveryTimeoutMs: timeoutMs, compression });
   // Disable the status line if stdin is a terminal, because it would overwrite the typed input.
   const status = new StatusLine(source.isStdinTty === true ? { ...io.stderr, isTty: false } : io.stderr);
-  const say = (text: string): Promise<void> =>
+  const printNotice = (text: string): Promise<void> =>
     quiet === true ? Promise.resolve() : io.stderr.write(`${text}\n`);
-  if (source.isStdinTty === true) await say('Enter one record per line. Press Ctrl-D to finish.');
+  if (source.isStdinTty === true) await printNotice('Enter one record per line. Press Ctrl-D to finish.');
   const stop = stopSignal();
-  let isCut = false;
+  let isInterrupted = false;
   const over = Promise.race([stop.received, sender.failed]).then(() => {
-    isCut = true;
+    isInterrupted = true;
     source.closeStdin();
   });
-  const tell = async (): Promise<void> => {
+  const printResult = async (): Promise<void> => {
     await status.clear();
     if (sender.tallies.size > 0) await printTallies(context, topic, sender.tallies);
-    await say(summary(sender));
+    await printNotice(summary(sender));
   };
   try {
-    const assign = await assigner(context, topic, flags.partition);
-    const text = textInput(source.stdin, (note) => void say(note));
-    for await (const lines of lineBatches(untilStopped(text, over), () => isCut)) {
+    const assign = await createPartitioner(context, topic, flags.partition);
+    const text = textInput(source.stdin, (notice) => void printNotice(notice));
+    for await (const lines of lineBatches(untilStopped(text, over), () => isInterrupted)) {
       for (const [partition, part] of assign(lines.map((line) => recordOf(line, flags)))) {
         await sender.send(
           partition,
@@ -113,18 +113,18 @@ async function produceLines(
   } catch (error) {
     await sender.end().catch(() => undefined);
     // Ignore a failure to print the summary, such as a closed pipe, so that the original error is reported.
-    await tell().catch(() => undefined);
+    await printResult().catch(() => undefined);
     throw error;
   } finally {
     stop.dispose();
   }
-  await tell();
+  await printResult();
 }
 
 /** Returns a summary such as "12 records (345 bytes) appended", followed by the counts of any failed records. */
 function summary({ counts }: RecordSender): string {
   const { appended, appendedBytes, unknown, notApplied } = counts;
-  const parts = [`${counted(appended, 'record')} (${counted(appendedBytes, 'byte')}) appended`];
+  const parts = [`${pluralize(appended, 'record')} (${pluralize(appendedBytes, 'byte')}) appended`];
   if (unknown > 0) parts.push(`${unknown} with unknown outcome`);
   if (notApplied > 0) parts.push(`${notApplied} not appended`);
   return parts.join(', ');
@@ -154,17 +154,21 @@ interface LineRecord {
   readonly value: Uint8Array | undefined;
 }
 
-type Assign = (records: readonly LineRecord[]) => Map<number, LineRecord[]>;
+type Partitioner = (records: readonly LineRecord[]) => Map<number, LineRecord[]>;
 
 /** Returns a function that groups a batch of records by target partition. */
-async function assigner({ client }: Context, topic: string, fixed: number | undefined): Promise<Assign> {
+async function createPartitioner(
+  { client }: Context,
+  topic: string,
+  fixed: number | undefined,
+): Promise<Partitioner> {
   if (fixed !== undefined) return (records) => new Map([[fixed, [...records]]]);
   const count = (await client.admin.describeTopic(topic)).partitions.length;
   // Start at a random partition. Otherwise repeated short runs would all write to the same partition.
-  let turn = Math.floor(Math.random() * count);
+  let roundRobinPartition = Math.floor(Math.random() * count);
   return (records) => {
-    turn = (turn + 1) % count;
-    const keyless = turn;
+    roundRobinPartition = (roundRobinPartition + 1) % count;
+    const keyless = roundRobinPartition;
     const parts = new Map<number, LineRecord[]>();
     for (const record of records) {
       const partition = record.key === undefined ? keyless : partitionForKey(record.key, count);

@@ -3,15 +3,15 @@ import type { Command } from 'commander';
 import { DEFAULT_CLUSTER_NAME, logLevel } from '../../base/config.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { BoundBroker, RunningBroker } from '../../server/start-broker.js';
-import { hasForgotten } from '../../storage/fs/storage-errors.js';
-import { removedText } from '../launch/broker-end.js';
+import { isJournalTailMissing } from '../../storage/fs/storage-errors.js';
+import { removedText } from '../launch/broker-exit.js';
 import type { GatheredSettings } from '../launch/broker-settings.js';
 import type { CliIo } from '../base/io.js';
 import { LEADER_BALANCE } from '../launch/leader-balance.js';
 import { print } from '../base/output.js';
 import { stopSignal } from '../base/stop-signal.js';
-import { compiledAhead, letHeapGrow } from '../launch/v8-flags.js';
-import { DamagedSegmentError } from '../../storage/format/damaged-segment-error.js';
+import { withEagerCompilation, configureHeapGrowth } from '../launch/v8-flags.js';
+import { CorruptSegmentError } from '../../storage/format/corrupt-segment-error.js';
 
 export function addServeCommand(program: Command, io: CliIo): void {
   const serveCommand = program
@@ -101,19 +101,19 @@ function addListenerOptions(command: Command): Command {
 }
 
 async function serve(io: CliIo, flags: Readonly<Record<string, unknown>>, command: Command): Promise<void> {
-  const settings = await gathered(io, flags, command);
+  const settings = await loadSettings(io, flags, command);
   if (flags['check'] === true) return check(io, settings);
   const { config } = settings;
   const { createLog } = await import('../base/logger.js');
-  const [{ bindBroker }, { rejoin }] = await compiledAhead(() =>
+  const [{ bindBroker }, { rejoin }] = await withEagerCompilation(() =>
     Promise.all([import('../../server/start-broker.js'), import('../../server/rejoin.js')]),
   );
-  letHeapGrow();
+  configureHeapGrowth();
   const log = createLog(config.id, logLevel(io.env));
   for (const warning of settings.warnings) log('warn', warning);
   log('info', 'settings', settings.bySource);
   const stop = stopSignal(['SIGINT', 'SIGTERM']);
-  const launcher = launcherEnd();
+  const launcher = watchParentProcess();
   let bound: BoundBroker | undefined;
   const onHangUp = (): void => {
     log('info', 'got SIGHUP: reloading TLS certificates; send SIGTERM to stop the broker');
@@ -130,15 +130,15 @@ async function serve(io: CliIo, flags: Readonly<Record<string, unknown>>, comman
   const stopped = Promise.race([stop.received, launcher.ended]);
   let hasServed = false;
   try {
-    const begin = async (): Promise<RunningBroker> => {
+    const startBroker = async (): Promise<RunningBroker> => {
       bound = await bindBroker(start);
       return bound.start(config.peers);
     };
-    const running = await begin().catch(async (error: unknown) => {
-      if (!hasForgotten(error) && !(error instanceof DamagedSegmentError)) throw error;
+    const running = await startBroker().catch(async (error: unknown) => {
+      if (!isJournalTailMissing(error) && !(error instanceof CorruptSegmentError)) throw error;
       await bound?.close();
       bound = undefined;
-      return (await rejoin(start, error, stopped)) ? begin() : undefined;
+      return (await rejoin(start, error, stopped)) ? startBroker() : undefined;
     });
     if (running === undefined || bound === undefined) return;
     const { address: clients, peerAddress: peers, kafkaAddress: kafka, httpAddress: http, outside } = bound;
@@ -168,7 +168,7 @@ async function serve(io: CliIo, flags: Readonly<Record<string, unknown>>, comman
  * Watches for the exit of a parent process, such as `up`, that spawned this broker with an IPC channel. `ended`
  * resolves when the parent exits for any reason, so that the broker is not orphaned.
  */
-function launcherEnd(): { readonly ended: Promise<string>; dispose(): void } {
+function watchParentProcess(): { readonly ended: Promise<string>; dispose(): void } {
   let notify: () => void = () => undefined;
   const ended = new Promise<string>((resolve) => {
     notify = () => resolve('parent process exited');
@@ -183,7 +183,7 @@ function launcherEnd(): { readonly ended: Promise<string>; dispose(): void } {
   };
 }
 
-async function gathered(
+async function loadSettings(
   io: CliIo,
   flags: Readonly<Record<string, unknown>>,
   command: Command,
@@ -202,7 +202,7 @@ async function gathered(
  *
  * @throws BellwetherError TLS_FILES_UNUSABLE
  */
-async function check(io: CliIo, { config, inForce, warnings }: GatheredSettings): Promise<void> {
+async function check(io: CliIo, { config, effectiveSettings, warnings }: GatheredSettings): Promise<void> {
   const { brokerFiles, readTlsFiles } = await import('../../security/tls-files.js');
   if (config.tlsDir !== undefined) await readTlsFiles(brokerFiles(config.tlsDir));
   const { securityWarnings } = await import('../../server/security-warnings.js');
@@ -210,7 +210,7 @@ async function check(io: CliIo, { config, inForce, warnings }: GatheredSettings)
   for (const warning of [...warnings, ...exposed]) {
     await io.stderr.write(`bellwether: ${warning}\n`);
   }
-  const rows = inForce.map(({ name, value, from }) => [name, value, from]);
+  const rows = effectiveSettings.map(({ name, value, from }) => [name, value, from]);
   const section = { name: 'setting', head: ['setting', 'value', 'from'], rows };
-  await print(io.stdout, 'table', { document: inForce, sections: [section] });
+  await print(io.stdout, 'table', { document: effectiveSettings, sections: [section] });
 }

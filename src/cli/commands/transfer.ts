@@ -28,13 +28,13 @@ export function addTransferCommand(program: Command, io: CliIo): void {
           expectedTerm,
           maxBlockMs,
         });
-        const answer = {
+        const fields = {
           leader: result.leader,
           term: result.term,
           transfer_ms: result.transferMs,
           outcome: result.outcome,
         };
-        await printMove(context, answer, result.timeline);
+        await printMove(context, fields, result.timeline);
       }),
     );
 }

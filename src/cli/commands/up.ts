@@ -5,20 +5,25 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { BellwetherClient, ClusterMetadata } from '../../client/index.js';
 import { LOCAL_CLUSTER } from '../../base/config.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { localCertificates, type UserFiles } from '../../security/certificate-folder.js';
+import { localCertificates, type UserFiles } from '../../security/certificate-directory.js';
 import { integer, nonEmpty } from '../base/arguments.js';
-import { type BrokerEnd, saysNoMember, startFailed } from '../launch/broker-end.js';
+import { type BrokerExit, exitedAsNonMember, startFailed } from '../launch/broker-exit.js';
 import type { CliIo } from '../base/io.js';
 import { LEADER_BALANCE, onOrOff } from '../launch/leader-balance.js';
-import { furtherBrokers, type LocalCluster, localNames, startLocalCluster } from '../launch/local-cluster.js';
+import {
+  findAddedBrokers,
+  type LocalCluster,
+  localNames,
+  startLocalCluster,
+} from '../launch/local-cluster.js';
 import { stopSignal } from '../base/stop-signal.js';
-import { introduce, lossText, noneLeft, type UpState } from '../launch/up-report.js';
+import { printStartupSummary, brokerExitText, allBrokersExited, type UpState } from '../launch/up-report.js';
 import { COOL_DOWN_MS_MAX, PARTITIONS_MAX } from '../../base/limits.js';
 
 /** Maximum time to wait for all brokers to start serving. */
 const START_TIMEOUT_MS = 30_000;
 /** Time after which a slow startup prints a notice. */
-const QUIET_MS = 3_000;
+const SLOW_START_NOTICE_MS = 3_000;
 /** Maximum time to wait for partition leaders to be elected after the brokers have started. */
 const ELECT_TIMEOUT_MS = 10_000;
 const PORT_MAX = 65_000;
@@ -108,24 +113,28 @@ class Failure {
 }
 
 async function up(io: CliIo, flags: Flags): Promise<void> {
-  const say = (line: string): Promise<void> => io.stdout.write(`${line}\n`);
+  const printLine = (line: string): Promise<void> => io.stdout.write(`${line}\n`);
   const stop = stopSignal();
   const failure = new Failure();
   let started = false;
-  const ends = new Map<string, BrokerEnd>();
-  const further = await furtherBrokers(flags.data, flags.brokers, Math.abs(flags.port - flags.peerPort));
+  const ends = new Map<string, BrokerExit>();
+  const addedBrokers = await findAddedBrokers(
+    flags.data,
+    flags.brokers,
+    Math.abs(flags.port - flags.peerPort),
+  );
   const certs = flags.tls === true ? join(flags.data, 'certs') : undefined;
-  const names = localNames(flags.brokers, further);
+  const names = localNames(flags.brokers, addedBrokers);
   const tls = certs === undefined ? undefined : await localCertificates(certs, names);
   const cluster = startLocalCluster({
     brokerCount: flags.brokers,
-    further,
+    addedBrokers,
     certs,
     host: LOCAL_CLUSTER.host,
     clientPort: flags.port,
     peerPort: flags.peerPort,
-    kafkaPort: flags.kafkaPort ?? apartFrom(flags, LOCAL_CLUSTER.kafkaPort),
-    httpPort: flags.httpPort ?? apartFrom(flags, LOCAL_CLUSTER.httpPort),
+    kafkaPort: flags.kafkaPort ?? nonOverlappingPort(flags, LOCAL_CLUSTER.kafkaPort),
+    httpPort: flags.httpPort ?? nonOverlappingPort(flags, LOCAL_CLUSTER.httpPort),
     data: flags.data,
     serveArgs: serveArgs(flags, io.env['BELLWETHER_CONSOLE']),
     env: io.env,
@@ -134,31 +143,32 @@ async function up(io: CliIo, flags: Flags): Promise<void> {
         void io.stderr.write(`${broker}: ${line}\n`);
       }
     },
-    onEnded: (broker, end) => {
-      if (started) void say(lossText(broker, end, cluster.running));
+    onExit: (broker, end) => {
+      if (started) void printLine(brokerExitText(broker, end, cluster.running));
       else ends.set(broker.id, end);
       // Membership may have changed since the last run, so an initial broker that has been removed does not fail
       // the startup.
-      const isMissed = !started && !broker.isFurther && !saysNoMember(end);
-      if (isMissed || (!started && cluster.running.length === 0)) failure.report(startFailed(broker.id, end));
-      if (cluster.running.length === 0) failure.report(noneLeft());
+      const isRequired = !started && !broker.isAdded && !exitedAsNonMember(end);
+      if (isRequired || (!started && cluster.running.length === 0))
+        failure.report(startFailed(broker.id, end));
+      if (cluster.running.length === 0) failure.report(allBrokersExited());
     },
   });
-  const waits = setTimeout(() => {
+  const slowStartTimer = setTimeout(() => {
     void io.stderr.write(`bellwether: waiting for the brokers to start; their data is in ${flags.data}\n`);
-  }, QUIET_MS);
+  }, SLOW_START_NOTICE_MS);
   try {
     const ready = prepare(cluster, { ends, tls, topics: flags.topic ?? [], aborted: failure.signal });
     const first = await Promise.race([ready, stop.received, failure.happened]);
-    clearTimeout(waits);
+    clearTimeout(slowStartTimer);
     if (typeof first !== 'string') {
       started = true;
-      await introduce(io, first, flags.topic?.[0]?.name);
+      await printStartupSummary(io, first, flags.topic?.[0]?.name);
       await Promise.race([stop.received, failure.happened]);
     }
-    await say('Stopping.');
+    await printLine('Stopping.');
   } finally {
-    clearTimeout(waits);
+    clearTimeout(slowStartTimer);
     failure.report(new BellwetherError('SHUTTING_DOWN', 'the cluster is stopping'));
     await cluster.stop();
     stop.dispose();
@@ -167,7 +177,7 @@ async function up(io: CliIo, flags: Flags): Promise<void> {
 
 interface Start {
   /** Brokers that exited during startup, by broker ID. */
-  readonly ends: ReadonlyMap<string, BrokerEnd>;
+  readonly ends: ReadonlyMap<string, BrokerExit>;
   /** TLS files for clients. Undefined if TLS is disabled. */
   readonly tls: UserFiles | undefined;
   readonly topics: readonly Topic[];
@@ -180,13 +190,13 @@ interface Start {
  */
 async function prepare(cluster: LocalCluster, { ends, tls, topics, aborted }: Start): Promise<UpState> {
   await cluster.listening;
-  const [{ clusterStarted, partitionsLed }, { connect }] = await Promise.all([
+  const [{ clusterStarted, waitForPartitionLeaders: partitionsLed }, { connect }] = await Promise.all([
     import('../launch/cluster-start.js'),
     import('../../client/index.js'),
   ]);
   const members = () => cluster.running.filter(({ id }) => !cluster.waiting.has(id));
   const first = await clusterStarted({ members, tls, aborted, timeoutMs: START_TIMEOUT_MS });
-  for (const [id, end] of ends) refuseStart(cluster, first, id, end);
+  for (const [id, end] of ends) checkStartupExit(cluster, first, id, end);
   const client = await connect({
     brokers: members().map(({ address }) => address),
     ...(tls && { tls }),
@@ -209,7 +219,7 @@ async function prepare(cluster: LocalCluster, { ends, tls, topics, aborted }: St
  * Returns the default base port `usual` for the Kafka or HTTP listeners. If that range overlaps the client or
  * inter-broker ports, returns the first port above both of those ranges.
  */
-function apartFrom({ brokers, port, peerPort }: Flags, usual: number): number {
+function nonOverlappingPort({ brokers, port, peerPort }: Flags, usual: number): number {
   const isInUse = [port, peerPort].some((used) => Math.abs(used - usual) < brokers);
   return isInUse ? Math.max(port, peerPort) + brokers : usual;
 }
@@ -229,8 +239,13 @@ function serveArgs(
  *
  * @throws BellwetherError if the broker is one of the initial brokers and is still a cluster member.
  */
-function refuseStart({ brokers }: LocalCluster, metadata: ClusterMetadata, id: string, end: BrokerEnd): void {
-  const isFurther = brokers.some((broker) => broker.id === id && broker.isFurther);
+function checkStartupExit(
+  { brokers }: LocalCluster,
+  metadata: ClusterMetadata,
+  id: string,
+  end: BrokerExit,
+): void {
+  const isFurther = brokers.some((broker) => broker.id === id && broker.isAdded);
   const isMember = metadata.brokers.some((broker) => broker.id === id);
   if (isMember && !isFurther) throw startFailed(id, end);
 }

@@ -7,7 +7,7 @@ import { integer, nonEmpty } from '../base/arguments.js';
 import { type Context, withClient, withClientFlags } from '../base/client-command.js';
 import { BYTES_PER_SECOND_MIN } from '../../base/limits.js';
 import type { CliIo } from '../base/io.js';
-import { noteWhetherRightsHold } from './grant.js';
+import { warnIfAuthorizationDisabled } from './grant.js';
 
 const USER = ['<user>', 'user name', nonEmpty] as const;
 
@@ -62,7 +62,7 @@ async function printUsers(context: Context): Promise<void> {
     document: { users: documents, rights_hold: rightsHold },
     sections: [{ name: 'user', head: ['user', 'tokens', 'grant_count', 'bytes_per_second'], rows }],
   });
-  await noteWhetherRightsHold(context, rightsHold);
+  await warnIfAuthorizationDisabled(context, rightsHold);
 }
 
 export function addTokenCommand(program: Command, io: CliIo): void {

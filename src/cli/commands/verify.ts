@@ -7,12 +7,12 @@ import { RECORDS_MAX, RECORDS_PER_PARTITION_MAX } from '../../verify/limits.js';
 import { FAULTS, type Fault } from '../../verify/fault-injection.js';
 import type { Verdict } from '../../verify/verdict.js';
 import type { VerifyOptions } from '../../verify/verify.js';
-import { AnomalyError } from '../base/answer-errors.js';
+import { AnomalyError } from '../base/command-errors.js';
 import { addresses, durationMs, integer } from '../base/arguments.js';
-import { clusterOf, formatOf, saysBootstrap, withClientFlags } from '../base/client-command.js';
+import { connectionOptions, formatOf, hasBootstrapFlag, withClientFlags } from '../base/client-command.js';
 import type { CliIo } from '../base/io.js';
 import { type Format, print } from '../base/output.js';
-import { knowsSockets } from '../harness/sockets-of.js';
+import { canInspectSockets } from '../harness/process-sockets.js';
 import { StatusLine } from '../base/status-line.js';
 import { stopSignal } from '../base/stop-signal.js';
 import { progressText, verdictReport } from '../reports/verify-report.js';
@@ -72,15 +72,15 @@ export function addVerifyCommand(program: Command, io: CliIo): void {
     )
     .action(async (given: Flags & GivenFaults, command: Command) => {
       const flags = { ...given, faults: given.faults ?? given.torment };
-      const problem = problemOf(flags, saysBootstrap(command));
+      const problem = validateFlags(flags, hasBootstrapFlag(command));
       if (problem !== undefined) command.error(`error: ${problem}`);
-      const cluster = await clusterOf(io, command);
+      const cluster = await connectionOptions(io, command);
       await run(io, flags, formatOf(command), { ...cluster, brokers: flags.brokers ?? cluster.brokers });
     });
 }
 
 /** Returns an error message if the combination of flags is invalid, or undefined if it is valid. */
-function problemOf(
+function validateFlags(
   { local, faults, seconds, rate, partitions, brokers }: Flags,
   hasBootstrap: boolean,
 ): string | undefined {
@@ -89,12 +89,12 @@ function problemOf(
   }
   if (local !== undefined && brokers !== undefined) return '--local and --brokers are mutually exclusive';
   if (local !== undefined && hasBootstrap) return '--local and --bootstrap are mutually exclusive';
-  if (faults?.includes('cut') === true && !knowsSockets()) {
+  if (faults?.includes('cut') === true && !canInspectSockets()) {
     return '--faults cut requires Linux, because it uses /proc to identify the connections of each broker';
   }
-  const most = Math.min(RECORDS_MAX, RECORDS_PER_PARTITION_MAX * partitions);
-  if (seconds * rate <= most) return undefined;
-  return `${seconds} s at ${rate} records/s exceeds the limit of ${most} records for the in-memory history: lower --rate or --seconds, or raise --partitions`;
+  const recordsMax = Math.min(RECORDS_MAX, RECORDS_PER_PARTITION_MAX * partitions);
+  if (seconds * rate <= recordsMax) return undefined;
+  return `${seconds} s at ${rate} records/s exceeds the limit of ${recordsMax} records for the in-memory history: lower --rate or --seconds, or raise --partitions`;
 }
 
 async function run(
@@ -134,27 +134,32 @@ async function verifyLocal(
   options: Omit<VerifyOptions, 'brokers' | 'tls' | 'injection'>,
   line: StatusLine,
 ): Promise<Verdict> {
-  const [{ BreakableCluster }, { verify }] = await Promise.all([
-    import('../harness/breakable-cluster.js'),
+  const [{ FaultInjectionCluster }, { verify }] = await Promise.all([
+    import('../harness/fault-injection-cluster.js'),
     import('../../verify/verify.js'),
   ]);
   let lose: (error: Error) => void = () => undefined;
   const lost = new Promise<never>((_, reject) => (lose = reject));
   lost.catch(() => undefined);
   const mayCut = faults?.includes('cut') === true;
-  const cluster = await BreakableCluster.start({ brokerCount, mayCut, env: io.env, onLost: lose });
-  let isBad = true;
+  const cluster = await FaultInjectionCluster.start({
+    brokerCount,
+    mayCut,
+    env: io.env,
+    onUnexpectedExit: lose,
+  });
+  let hasFailed = true;
   try {
     const injection = faults && { cluster, faults, everyMs: every };
     const verified = verify({ ...options, ...(injection && { injection }), brokers: cluster.addresses });
     verified.catch(() => undefined);
     const verdict = await Promise.race([verified, lost]);
-    isBad = !verdict.ok;
+    hasFailed = !verdict.ok;
     return verdict;
   } finally {
-    await cluster.close(isBad);
+    await cluster.close(hasFailed);
     await line.clear();
-    if (isBad) await io.stderr.write(`The brokers' data was retained in ${cluster.folder}\n`);
+    if (hasFailed) await io.stderr.write(`The brokers' data was retained in ${cluster.directory}\n`);
   }
 }
 

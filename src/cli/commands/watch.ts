@@ -6,7 +6,7 @@ import { withClient, withClientFlags } from '../base/client-command.js';
 import type { Context } from '../base/client-command.js';
 import type { CliIo } from '../base/io.js';
 import { changeDocument, changeRow } from '../reports/leadership-report.js';
-import { changeSentence, firstWriteSentence, timeText } from '../reports/leadership-words.js';
+import { changeSentence, firstWriteSentence, timeText } from '../reports/leadership-text.js';
 import { tabSeparated } from '../base/output.js';
 import { stopSignal } from '../base/stop-signal.js';
 
@@ -24,7 +24,7 @@ export function addWatchCommand(program: Command, io: CliIo): void {
     .description(
       'Print leader changes as they happen, until Ctrl-C. Each change is one line or one JSON document.',
     )
-    .option('--topic <name>', 'watch only this topic; may be repeated (default: all)', oneMore)
+    .option('--topic <name>', 'watch only this topic; may be repeated (default: all)', appendTopic)
     .option(
       '--after <sequence>',
       'start after this sequence number in the leadership history (default: only new changes)',
@@ -40,7 +40,7 @@ export function addWatchCommand(program: Command, io: CliIo): void {
     );
 }
 
-function oneMore(text: string, before: readonly string[] = []): readonly string[] {
+function appendTopic(text: string, before: readonly string[] = []): readonly string[] {
   return [...before, nonEmpty(text)];
 }
 

@@ -14,7 +14,7 @@ import { startEmbeddedBroker, startEmbeddedCluster } from '../../testing/embedde
 import type { EmbeddedCluster, EmbeddedClusterOptions } from '../../testing/embedded-cluster.js';
 import type { RunningBroker } from '../../server/start-broker.js';
 import { connect } from '../../client/index.js';
-import { enterRun, type HarnessRun } from './harness-run.js';
+import { joinRun, type HarnessRun } from './harness-run.js';
 
 /**
  * Maximum time in milliseconds to wait for a released broker to start in its new process before releasing the next
@@ -32,10 +32,10 @@ interface Addresses {
  * Maximum time in milliseconds to wait for the first process to release a broker, including time queued after
  * earlier requests.
  */
-const GIVEN_MS_MAX = 30_000;
+const RELEASE_TIMEOUT_MS = 30_000;
 
 /** Cluster information that the first process publishes to the other processes. */
-interface Facts {
+interface ClusterInfo {
   readonly brokers: Readonly<Record<string, Addresses>>;
   /** Port on which the first process accepts requests to release a broker. */
   readonly port: number;
@@ -52,21 +52,21 @@ type Log = NonNullable<EmbeddedClusterOptions['log']>;
 export function harnessCluster(log: Log, followsNetwork: boolean): OpenCluster {
   return async (nodeIds, nodeId) => {
     for (;;) {
-      const run = await enterRun(nodeId, nodeIds);
+      const run = await joinRun(nodeId, nodeIds);
       try {
         const linksOf: LinksOf = (links) =>
           followsNetwork
             ? {
                 peers: nodeIds.filter((id) => id !== nodeId),
                 sever: (peer) => links.sever(peer),
-                mend: (peer) => links.mend(peer),
+                restore: (peer) => links.restore(peer),
               }
             : undefined;
         if (run.isFirst) return await startAll(run, nodeIds, nodeId, log, linksOf);
-        const told = await run.learn();
-        if (told !== undefined) {
-          const { brokers, port } = told.facts as Facts;
-          const taken = told.isTellerAlive ? await ask(port, nodeId) : undefined;
+        const published = await run.awaitPublished();
+        if (published !== undefined) {
+          const { brokers, port } = published.facts as ClusterInfo;
+          const taken = published.isPublisherAlive ? await requestBroker(port, nodeId) : undefined;
           return await startOne(run, brokers, nodeId, log, taken, linksOf);
         }
       } catch (error) {
@@ -87,24 +87,24 @@ async function startAll(
   log: Log,
   linksOf: LinksOf,
 ) {
-  const cluster = await startEmbeddedCluster({ brokers: nodeIds, data: run.folder, log });
+  const cluster = await startEmbeddedCluster({ brokers: nodeIds, data: run.directory, log });
   const client = await connect({
     brokers: cluster.brokers.map(({ address }) => address),
     // Do not log retries: the harness injects faults on purpose, and each response reports its outcome.
     onRetry: () => undefined,
   });
-  const giver = createServer((socket) => void give(cluster, socket)).unref();
-  giver.listen(0, '127.0.0.1');
-  await once(giver, 'listening');
+  const releaseServer = createServer((socket) => void releaseBroker(cluster, socket)).unref();
+  releaseServer.listen(0, '127.0.0.1');
+  await once(releaseServer, 'listening');
   const brokers: Record<string, Addresses> = {};
   for (const { id, address, peerAddress } of cluster.brokers) brokers[id] = { address, peerAddress };
-  run.tell({ brokers, port: (giver.address() as AddressInfo).port } satisfies Facts);
+  run.publish({ brokers, port: (releaseServer.address() as AddressInfo).port } satisfies ClusterInfo);
   const own = cluster.brokers.find(({ id }) => id === nodeId);
   return {
     client,
     links: own && linksOf(own.links),
     async close() {
-      giver.close();
+      releaseServer.close();
       await client.close();
       await cluster.close();
       run.leave();
@@ -113,16 +113,16 @@ async function startAll(
 }
 
 /** Serializes broker releases. Stopping several brokers concurrently could leave the cluster without a quorum. */
-let giving: Promise<unknown> = Promise.resolve();
+let releaseQueue: Promise<unknown> = Promise.resolve();
 
 /**
  * Handles a release request: reads a broker ID, stops that broker, confirms, and waits until the requesting process
  * has started the broker.
  */
-async function give(cluster: EmbeddedCluster, socket: Socket): Promise<void> {
+async function releaseBroker(cluster: EmbeddedCluster, socket: Socket): Promise<void> {
   socket.on('error', () => undefined);
   for await (const id of createInterface({ input: socket })) {
-    giving = giving.then(async () => {
+    releaseQueue = releaseQueue.then(async () => {
       await cluster.brokers.find((broker) => broker.id === id)?.stop();
       if (socket.destroyed) return;
       socket.write('yours\n');
@@ -139,7 +139,7 @@ async function give(cluster: EmbeddedCluster, socket: Socket): Promise<void> {
  */
 async function startOne(
   run: HarnessRun,
-  brokers: Facts['brokers'],
+  brokers: ClusterInfo['brokers'],
   nodeId: string,
   log: Log,
   taken: Socket | undefined,
@@ -153,7 +153,7 @@ async function startOne(
     );
   const peers = new Map(Object.entries(brokers).map(([id, { peerAddress }]) => [id, peerAddress]));
   const broker = await startEmbeddedBroker(
-    { brokers: [...peers.keys()], data: run.folder, log },
+    { brokers: [...peers.keys()], data: run.directory, log },
     nodeId,
     at,
     peers,
@@ -176,10 +176,10 @@ async function startOne(
  * Asks the first process to release a broker. Returns the open connection, or undefined if the request fails, which
  * normally means that the first process and its brokers have exited.
  */
-async function ask(port: number, nodeId: string): Promise<Socket | undefined> {
+async function requestBroker(port: number, nodeId: string): Promise<Socket | undefined> {
   const socket = dial(port, '127.0.0.1');
   try {
-    const signal = AbortSignal.timeout(GIVEN_MS_MAX);
+    const signal = AbortSignal.timeout(RELEASE_TIMEOUT_MS);
     await once(socket, 'connect', { signal });
     socket.write(`${nodeId}\n`);
     await once(socket, 'data', { signal });

@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Interval in milliseconds for polling the files that other processes write. */
-const LOOK_MS = 5;
+const POLL_INTERVAL_MS = 5;
 
 /** Maximum time in milliseconds to wait for the first process to start the cluster. */
 const START_MS_MAX = 30_000;
@@ -24,23 +24,23 @@ interface Member {
   readonly startedAt: string;
 }
 
-interface Told {
+interface PublishedInfo {
   readonly facts: unknown;
-  readonly isTellerAlive: boolean;
+  readonly isPublisherAlive: boolean;
 }
 
 /** The harness run that this process belongs to. */
 export interface HarnessRun {
   /** Directory that contains the run's files and the data directories of all brokers. */
-  readonly folder: string;
+  readonly directory: string;
   /** Whether this process is the first of the run and must start the cluster. */
   readonly isFirst: boolean;
   /**
    * Waits for the first process to publish the cluster information, and returns it with whether that process is
    * still alive. Returns undefined on timeout or if all other processes exit first.
    */
-  learn(): Promise<Told | undefined>;
-  tell(facts: unknown): void;
+  awaitPublished(): Promise<PublishedInfo | undefined>;
+  publish(facts: unknown): void;
   /** Returns the node IDs of the other live processes in the run. */
   others(): readonly string[];
   /** Leaves the run. The last process to leave deletes the run's directory. */
@@ -48,7 +48,7 @@ export interface HarnessRun {
 }
 
 /** Joins a run of this harness that has no process for `nodeId` yet, or creates a new run. */
-export async function enterRun(
+export async function joinRun(
   nodeId: string,
   nodeIds: readonly string[],
   harness = harnessOf(process.ppid),
@@ -57,56 +57,62 @@ export async function enterRun(
     .update(JSON.stringify([harness, nodeIds]))
     .digest('hex')
     .slice(0, 16);
-  const meeting = join(tmpdir(), `bellwether-harness-${String(userInfo().uid)}`, name);
-  const unlock = await locked(meeting);
+  const rendezvousDirectory = join(tmpdir(), `bellwether-harness-${String(userInfo().uid)}`, name);
+  const unlock = await acquireLock(rendezvousDirectory);
   try {
-    const runs = readdirSync(meeting).filter((entry) => entry.startsWith('run-'));
+    const runs = readdirSync(rendezvousDirectory).filter((entry) => entry.startsWith('run-'));
     let run: string | undefined;
-    for (const folder of runs.map((entry) => join(meeting, entry))) {
-      const alive = membersOf(folder);
-      if (alive.length === 0) rmSync(folder, { recursive: true, force: true });
-      else if (!alive.includes(nodeId)) run ??= folder;
+    for (const directory of runs.map((entry) => join(rendezvousDirectory, entry))) {
+      const alive = membersOf(directory);
+      if (alive.length === 0) rmSync(directory, { recursive: true, force: true });
+      else if (!alive.includes(nodeId)) run ??= directory;
     }
-    const folder = run ?? join(meeting, `run-${randomUUID()}`);
-    mkdirSync(folder, { recursive: true, mode: 0o700 });
-    write(join(folder, `node-${encodeURIComponent(nodeId)}`), memberOf(process.pid));
-    return harnessRun(meeting, folder, nodeId, run === undefined);
+    const directory = run ?? join(rendezvousDirectory, `run-${randomUUID()}`);
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    write(join(directory, `node-${encodeURIComponent(nodeId)}`), memberOf(process.pid));
+    return harnessRun(rendezvousDirectory, directory, nodeId, run === undefined);
   } finally {
     unlock();
   }
 }
 
-function harnessRun(meeting: string, folder: string, nodeId: string, isFirst: boolean): HarnessRun {
-  const board = join(folder, 'cluster.json');
-  const others = () => membersOf(folder).filter((other) => other !== nodeId);
+function harnessRun(
+  rendezvousDirectory: string,
+  directory: string,
+  nodeId: string,
+  isFirst: boolean,
+): HarnessRun {
+  const clusterFile = join(directory, 'cluster.json');
+  const others = () => membersOf(directory).filter((other) => other !== nodeId);
   return {
-    folder,
+    directory,
     isFirst,
     others,
-    tell: (facts) => write(board, { by: memberOf(process.pid), facts }),
-    async learn() {
+    publish: (facts) => write(clusterFile, { by: memberOf(process.pid), facts }),
+    async awaitPublished() {
       const deadlineMs = performance.now() + START_MS_MAX;
       for (;;) {
-        const told = read(board) as { readonly by: Member; readonly facts: unknown } | undefined;
-        if (told !== undefined) return { facts: told.facts, isTellerAlive: isAlive(told.by) };
+        const published = read(clusterFile) as { readonly by: Member; readonly facts: unknown } | undefined;
+        if (published !== undefined)
+          return { facts: published.facts, isPublisherAlive: isAlive(published.by) };
         if (others().length === 0 || performance.now() > deadlineMs) return undefined;
-        await sleep(LOOK_MS);
+        await sleep(POLL_INTERVAL_MS);
       }
     },
     leave() {
-      rmSync(join(folder, `node-${encodeURIComponent(nodeId)}`), { force: true });
+      rmSync(join(directory, `node-${encodeURIComponent(nodeId)}`), { force: true });
       if (others().length > 0) return;
-      rmSync(folder, { recursive: true, force: true });
-      for (const empty of [meeting, join(meeting, '..')]) removeIfEmpty(empty);
+      rmSync(directory, { recursive: true, force: true });
+      for (const empty of [rendezvousDirectory, join(rendezvousDirectory, '..')]) removeIfEmpty(empty);
     },
   };
 }
 
 /** Returns the IDs of the nodes whose processes are alive. */
-function membersOf(folder: string): string[] {
-  const entries = names(folder).filter((entry) => entry.startsWith('node-'));
+function membersOf(directory: string): string[] {
+  const entries = names(directory).filter((entry) => entry.startsWith('node-'));
   return entries
-    .filter((entry) => isAlive(read(join(folder, entry))))
+    .filter((entry) => isAlive(read(join(directory, entry))))
     .map((entry) => decodeURIComponent(entry.slice('node-'.length)));
 }
 
@@ -114,11 +120,11 @@ function membersOf(folder: string): string[] {
  * Acquires the lock file that serializes joining a run, and returns a function that releases it. Removes a lock
  * whose holder has exited.
  */
-async function locked(meeting: string): Promise<() => void> {
-  const lock = join(meeting, 'lock');
+async function acquireLock(rendezvousDirectory: string): Promise<() => void> {
+  const lock = join(rendezvousDirectory, 'lock');
   for (;;) {
     try {
-      mkdirSync(meeting, { recursive: true, mode: 0o700 });
+      mkdirSync(rendezvousDirectory, { recursive: true, mode: 0o700 });
       writeFileSync(lock, JSON.stringify(memberOf(process.pid)), { flag: 'wx' });
       return () => rmSync(lock, { force: true });
     } catch (error) {
@@ -126,7 +132,7 @@ async function locked(meeting: string): Promise<() => void> {
       const isGone = error instanceof Error && 'code' in error && error.code === 'ENOENT';
       if (!isTaken && !isGone) throw error;
     }
-    await sleep(LOOK_MS);
+    await sleep(POLL_INTERVAL_MS);
     const holder = read(lock);
     if (holder !== undefined && !isAlive(holder)) rmSync(lock, { force: true });
   }
@@ -189,9 +195,9 @@ function statusOf(pid: number): string[] | undefined {
   }
 }
 
-function names(folder: string): string[] {
+function names(directory: string): string[] {
   try {
-    return readdirSync(folder);
+    return readdirSync(directory);
   } catch {
     return [];
   }
@@ -199,9 +205,9 @@ function names(folder: string): string[] {
 
 /** Writes a JSON file atomically by renaming a temporary file. */
 function write(path: string, content: unknown): void {
-  const draft = `${path}.${randomUUID()}`;
-  writeFileSync(draft, JSON.stringify(content));
-  renameSync(draft, path);
+  const temporaryPath = `${path}.${randomUUID()}`;
+  writeFileSync(temporaryPath, JSON.stringify(content));
+  renameSync(temporaryPath, path);
 }
 
 function read(path: string): unknown {
@@ -212,9 +218,9 @@ function read(path: string): unknown {
   }
 }
 
-function removeIfEmpty(folder: string): void {
+function removeIfEmpty(directory: string): void {
   try {
-    rmdirSync(folder);
+    rmdirSync(directory);
   } catch {
     // The directory is still in use by another run.
   }

@@ -4,13 +4,13 @@
  *
  * To isolate a broker, the proxies pause all connections to its proxy and all connections that it opened to other
  * proxies. The proxies cannot tell from the traffic which broker opened a connection, so they look up the process
- * that owns the remote socket (sockets-of.ts, Linux only).
+ * that owns the remote socket (process-sockets.ts, Linux only).
  */
 import { once } from 'node:events';
 import { connect as dial, createServer, type Server, type Socket } from 'node:net';
 import { splitAddress } from '../../base/config.js';
 import { invariant } from '../../base/invariant.js';
-import { localPortsOf } from './sockets-of.js';
+import { localPortsOf } from './process-sockets.js';
 
 /** Configuration of one broker's proxy, which forwards connections from `listen` to `target` (both HOST:PORT). */
 export interface Route {
@@ -23,9 +23,9 @@ interface Connection {
   /** ID of the destination broker. */
   readonly to: string;
   /** Socket accepted from the source broker. */
-  readonly near: Socket;
+  readonly inbound: Socket;
   /** Socket to the destination broker. Undefined if the connection was accepted during a network partition. */
-  readonly far: Socket | undefined;
+  readonly outbound: Socket | undefined;
   held: boolean;
 }
 
@@ -35,7 +35,7 @@ export class PeerProxies {
   /** Listening proxy servers, by broker ID. */
   readonly #servers = new Map<string, Server>();
   readonly #connections = new Set<Connection>();
-  #cutOff: string | undefined;
+  #isolatedBroker: string | undefined;
   #bytes = 0;
   #chunks = 0;
 
@@ -62,8 +62,8 @@ export class PeerProxies {
   async open(id: string): Promise<void> {
     const route = this.#routes.get(id);
     invariant(route !== undefined, 'the broker must have a proxy route', { id });
-    const server = createServer({ allowHalfOpen: true, noDelay: true }, (near) => {
-      this.#accept(id, near, splitAddress(route.target));
+    const server = createServer({ allowHalfOpen: true, noDelay: true }, (inbound) => {
+      this.#accept(id, inbound, splitAddress(route.target));
     });
     server.listen(splitAddress(route.listen));
     await once(server, 'listening');
@@ -89,10 +89,10 @@ export class PeerProxies {
    * are accepted but receive no data. Only one broker can be isolated at a time.
    */
   cut(id: string): void {
-    this.#cutOff = id;
+    this.#isolatedBroker = id;
     const dialled = this.#dialledBy(id);
     for (const connection of this.#connections) {
-      if (connection.to === id || dialled.has(connection.near.remotePort ?? 0)) hold(connection);
+      if (connection.to === id || dialled.has(connection.inbound.remotePort ?? 0)) hold(connection);
     }
   }
 
@@ -101,58 +101,58 @@ export class PeerProxies {
    * reset.
    */
   heal(): void {
-    this.#cutOff = undefined;
+    this.#isolatedBroker = undefined;
     for (const connection of this.#connections) {
       connection.held = false;
-      if (connection.far === undefined) reset(connection.near);
-      connection.near.resume();
-      connection.far?.resume();
+      if (connection.outbound === undefined) reset(connection.inbound);
+      connection.inbound.resume();
+      connection.outbound?.resume();
     }
   }
 
   /** Resets every connection to and from a broker, as a restarting network switch might. */
   reset(id: string): void {
     const dialled = this.#dialledBy(id);
-    for (const { to, near, far } of this.#connections) {
-      if (to !== id && !dialled.has(near.remotePort ?? 0)) continue;
-      reset(near);
-      reset(far);
+    for (const { to, inbound, outbound } of this.#connections) {
+      if (to !== id && !dialled.has(inbound.remotePort ?? 0)) continue;
+      reset(inbound);
+      reset(outbound);
     }
   }
 
   async close(): Promise<void> {
     const closed = [...this.#servers.values()].map((server) => new Promise((end) => server.close(end)));
-    for (const { near, far } of this.#connections) {
-      near.destroy();
-      far?.destroy();
+    for (const { inbound, outbound } of this.#connections) {
+      inbound.destroy();
+      outbound?.destroy();
     }
     await Promise.all(closed);
   }
 
-  #accept(to: string, near: Socket, target: { readonly host: string; readonly port: number }): void {
-    const isCut = this.#isCut(to, near.remotePort ?? 0);
-    const far = isCut ? undefined : dial({ ...target, allowHalfOpen: true, noDelay: true });
-    const connection: Connection = { to, near, far, held: isCut };
+  #accept(to: string, inbound: Socket, target: { readonly host: string; readonly port: number }): void {
+    const isCut = this.#isCut(to, inbound.remotePort ?? 0);
+    const outbound = isCut ? undefined : dial({ ...target, allowHalfOpen: true, noDelay: true });
+    const connection: Connection = { to, inbound, outbound, held: isCut };
     this.#connections.add(connection);
     // Track the connection until both sockets are closed. Otherwise a paused socket could outlive the proxies.
     const forget = (): void => {
-      if (near.destroyed && far?.destroyed !== false) this.#connections.delete(connection);
+      if (inbound.destroyed && outbound?.destroyed !== false) this.#connections.delete(connection);
     };
-    near.once('close', () => {
-      far?.destroySoon();
+    inbound.once('close', () => {
+      outbound?.destroySoon();
       forget();
     });
-    far?.once('close', forget);
+    outbound?.once('close', forget);
     // Closing one socket closes the other. Paused sockets are not read, so during a network partition the close is
     // delayed.
-    this.#forward(connection, near, far);
-    if (far !== undefined) this.#forward(connection, far, near);
-    if (isCut) near.pause();
+    this.#forward(connection, inbound, outbound);
+    if (outbound !== undefined) this.#forward(connection, outbound, inbound);
+    if (isCut) inbound.pause();
   }
 
-  #isCut(to: string, diallersPort: number): boolean {
-    if (this.#cutOff === undefined) return false;
-    return to === this.#cutOff || this.#dialledBy(this.#cutOff).has(diallersPort);
+  #isCut(to: string, sourcePort: number): boolean {
+    if (this.#isolatedBroker === undefined) return false;
+    return to === this.#isolatedBroker || this.#dialledBy(this.#isolatedBroker).has(sourcePort);
   }
 
   #dialledBy(id: string): ReadonlySet<number> {
@@ -176,8 +176,8 @@ export class PeerProxies {
 
 function hold(connection: Connection): void {
   connection.held = true;
-  connection.near.pause();
-  connection.far?.pause();
+  connection.inbound.pause();
+  connection.outbound?.pause();
 }
 
 /**

@@ -29,7 +29,7 @@ export function spawnBroker(
 
 /** Sends SIGINT to a broker and waits for it to exit. Sends SIGKILL after `STOP_GRACE_MS`. */
 export async function stopBroker(child: ChildProcess): Promise<void> {
-  if (hasEnded(child)) return;
+  if (hasExited(child)) return;
   const ended = new Promise<void>((resolve) => {
     child.once('exit', () => {
       resolve();
@@ -44,7 +44,7 @@ export async function stopBroker(child: ChildProcess): Promise<void> {
   clearTimeout(timer);
 }
 
-export function hasEnded(child: ChildProcess): boolean {
+export function hasExited(child: ChildProcess): boolean {
   return child.exitCode !== null || child.signalCode !== null;
 }
 

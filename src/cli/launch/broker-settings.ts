@@ -30,7 +30,7 @@ export interface Setting {
 
 export interface GatheredSettings {
   readonly config: BrokerConfig;
-  readonly inForce: readonly Setting[];
+  readonly effectiveSettings: readonly Setting[];
   /** The effective settings grouped by source, for the startup log. */
   readonly bySource: Readonly<Record<string, Values>>;
   /** Warnings about environment variables that appear to be misspelled settings. */
@@ -40,7 +40,7 @@ export interface GatheredSettings {
 const PREFIX = 'BELLWETHER_';
 
 /** Maximum edit distance at which an unknown environment variable is reported as a misspelled setting. */
-const MISSPELT_LETTERS_MAX = 2;
+const EDIT_DISTANCE_MAX = 2;
 
 const keyOf = (setting: string): string => flagOf(setting).slice('--'.length);
 const variableOf = (setting: string): string => PREFIX + keyOf(setting).replaceAll('-', '_').toUpperCase();
@@ -73,58 +73,63 @@ export async function gatherSettings(flags: Values, environment: Environment): P
   const path = flags['config'] ?? environment[`${PREFIX}CONFIG`];
   const inFile = typeof path === 'string' ? await readSettings(path) : {};
   const sources = [
-    { from: 'flag', values: flags, placeOf: flagOf },
-    { from: 'environment', values: fromEnvironment(environment), placeOf: variableOf },
+    { from: 'flag', values: flags, labelOf: flagOf },
+    { from: 'environment', values: fromEnvironment(environment), labelOf: variableOf },
     {
       from: 'file',
       values: inFile,
-      placeOf: (setting: string) => `${keyOf(setting)} in the config file`,
+      labelOf: (setting: string) => `${keyOf(setting)} in the config file`,
     },
   ] as const;
   const sourceOf = (setting: string) => sources.find(({ values }) => values[setting] !== undefined);
   const given = Object.fromEntries(BROKER_SETTINGS.map((name) => [name, sourceOf(name)?.values[name]]));
-  const checked = checkBrokerSettings(given, (name) => (sourceOf(name)?.placeOf ?? flagOf)(name));
+  const checked = checkBrokerSettings(given, (name) => (sourceOf(name)?.labelOf ?? flagOf)(name));
   const filled: Values = checked;
-  const inForce = BROKER_SETTINGS.flatMap((setting) => {
+  const effectiveSettings = BROKER_SETTINGS.flatMap((setting) => {
     const value = given[setting] ?? filled[setting] ?? BROKER_DEFAULTS[setting];
-    if (!isPlain(value)) return [];
+    if (!isScalar(value)) return [];
     return { name: keyOf(setting), value, from: sourceOf(setting)?.from ?? 'default' } as const;
   });
   const bySource: Record<string, Record<string, unknown>> = {};
-  for (const { name, value, from } of inForce) (bySource[from] ??= {})[name] = value;
-  return { config: brokerConfigOf(checked), inForce, bySource, warnings: misspelt(environment) };
+  for (const { name, value, from } of effectiveSettings) (bySource[from] ??= {})[name] = value;
+  return {
+    config: brokerConfigOf(checked),
+    effectiveSettings,
+    bySource,
+    warnings: misspellingWarnings(environment),
+  };
 }
 
 function fromEnvironment(environment: Environment): Values {
   return Object.fromEntries([...SETTING_OF.variable].map(([name, setting]) => [setting, environment[name]]));
 }
 
-function misspelt(environment: Environment): string[] {
+function misspellingWarnings(environment: Environment): string[] {
   const known = [...SETTING_OF.variable.keys()];
   return Object.keys(environment).flatMap((name) => {
     if (!name.startsWith(PREFIX) || SETTING_OF.variable.has(name)) return [];
     const nearest = closest(name, known);
-    return distance(name, nearest) > MISSPELT_LETTERS_MAX
+    return distance(name, nearest) > EDIT_DISTANCE_MAX
       ? []
       : `ignoring unknown environment variable ${name}; did you mean ${nearest}?`;
   });
 }
 
 async function readSettings(path: string): Promise<Values> {
-  const refuse = (problem: string): never => {
+  const fail = (problem: string): never => {
     throw new BellwetherError('INVALID_REQUEST', `--config ${path}: ${problem}`);
   };
   const content = await text(textInput(createReadStream(path), () => undefined)).catch((error: unknown) =>
-    refuse(`cannot read the file: ${messageOf(error)}`),
+    fail(`cannot read the file: ${messageOf(error)}`),
   );
   let document: unknown;
   try {
     document = JSON.parse(content);
   } catch (error) {
-    refuse(`invalid JSON: ${messageOf(error)}`);
+    fail(`invalid JSON: ${messageOf(error)}`);
   }
   if (typeof document !== 'object' || document === null || Array.isArray(document)) {
-    return refuse('must contain a JSON object, such as {"id": "n1"}');
+    return fail('must contain a JSON object, such as {"id": "n1"}');
   }
   const problems: string[] = [];
   const values: Record<string, unknown> = {};
@@ -137,7 +142,7 @@ async function readSettings(path: string): Promise<Values> {
     values[setting] = asFlag(setting, value);
     if (values[setting] === undefined) problems.push(`"${key}" has a value of the wrong type`);
   }
-  return problems.length === 0 ? values : refuse(problems.join('; '));
+  return problems.length === 0 ? values : fail(problems.join('; '));
 }
 
 /**
@@ -146,12 +151,12 @@ async function readSettings(path: string): Promise<Values> {
  */
 function asFlag(setting: string, value: unknown): unknown {
   if (typeof value === 'number') return String(value);
-  if (!Array.isArray(value)) return isPlain(value) ? value : undefined;
+  if (!Array.isArray(value)) return isScalar(value) ? value : undefined;
   const isList = LISTS.includes(setting) && value.every((each) => typeof each === 'string');
   return isList ? value.join(',') : undefined;
 }
 
-function isPlain(value: unknown): value is Setting['value'] {
+function isScalar(value: unknown): value is Setting['value'] {
   return ['string', 'number', 'boolean'].includes(typeof value);
 }
 

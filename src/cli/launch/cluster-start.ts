@@ -4,9 +4,9 @@ import { type BellwetherClient, type ClusterMetadata, connect, type TlsOptions }
 import { BellwetherError } from '../../errors/bellwether-error.js';
 
 /** Interval in milliseconds between metadata polls during startup. */
-const LOOK_MS = 50;
+const POLL_INTERVAL_MS = 50;
 /** Timeout of each metadata request in milliseconds. */
-const LOOK_TIMEOUT_MS = 1_000;
+const POLL_TIMEOUT_MS = 1_000;
 
 export interface Member {
   readonly id: string;
@@ -39,16 +39,16 @@ export async function clusterStarted(starting: StartingCluster): Promise<Cluster
     const client =
       clients.get(address) ?? (await connect({ ...security, brokers: [address], onRetry: () => undefined }));
     clients.set(address, client);
-    return client.metadata([], { timeoutMs: LOOK_TIMEOUT_MS }).catch(() => undefined);
+    return client.metadata([], { timeoutMs: POLL_TIMEOUT_MS }).catch(() => undefined);
   };
   try {
     let known: ClusterMetadata | undefined;
-    const complete = await repeat(starting, async () => {
+    const complete = await pollUntil(starting, async () => {
       const members = starting.members();
       const views = await Promise.all(members.map(view));
       const led = views.filter((each) => each?.controller !== undefined);
       known = led[0] ?? views.find((each) => each !== undefined) ?? known;
-      return members.length > 0 && views.every((each) => hearsAll(each, members));
+      return members.length > 0 && views.every((each) => seesAllAlive(each, members));
     });
     if (known !== undefined && (complete || known.controller !== undefined)) return known;
     throw notStarted(known);
@@ -61,42 +61,42 @@ export async function clusterStarted(starting: StartingCluster): Promise<Cluster
  * Waits until every partition with a majority of its replicas online has a leader, and returns the metadata. A
  * timeout is not an error: the caller reports the leaderless partitions, and the others remain usable.
  */
-export async function partitionsLed(
+export async function waitForPartitionLeaders(
   client: BellwetherClient,
   starting: StartingCluster,
   first: ClusterMetadata,
 ): Promise<ClusterMetadata> {
   let known = first;
-  await repeat(starting, async () => {
-    known = (await client.metadata([], { timeoutMs: LOOK_TIMEOUT_MS }).catch(() => undefined)) ?? known;
+  await pollUntil(starting, async () => {
+    known = (await client.metadata([], { timeoutMs: POLL_TIMEOUT_MS }).catch(() => undefined)) ?? known;
     return known.topics.every(({ partitions }) =>
-      partitions.every((each) => each.leader !== undefined || !mostReplicasRun(each)),
+      partitions.every((each) => each.leader !== undefined || !hasMajorityOnline(each)),
     );
   });
   return known;
 }
 
-function mostReplicasRun(partition: ClusterMetadata['topics'][number]['partitions'][number]): boolean {
+function hasMajorityOnline(partition: ClusterMetadata['topics'][number]['partitions'][number]): boolean {
   return partition.offlineReplicas.length * 2 < partition.replicas.length;
 }
 
-function hearsAll(view: ClusterMetadata | undefined, members: readonly Member[]): boolean {
+function seesAllAlive(view: ClusterMetadata | undefined, members: readonly Member[]): boolean {
   if (view?.controller === undefined) return false;
   return members.every(({ id }) => view.brokers.some((broker) => broker.id === id && broker.alive));
 }
 
 /** Polls until the condition holds. Returns false on timeout. */
-async function repeat(
+async function pollUntil(
   { aborted, timeoutMs }: StartingCluster,
-  look: () => Promise<boolean>,
+  condition: () => Promise<boolean>,
 ): Promise<boolean> {
   const deadlineMs = performance.now() + timeoutMs;
   for (;;) {
-    const seen = await look();
+    const seen = await condition();
     if (aborted.aborted) throw aborted.reason;
     if (seen) return true;
     if (performance.now() > deadlineMs) return false;
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
   }
 }
 

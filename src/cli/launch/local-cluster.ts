@@ -4,8 +4,8 @@ import type { ChildProcess } from 'node:child_process';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { logLevel } from '../../base/config.js';
-import { brokerFolder } from '../../security/certificate-folder.js';
-import type { BrokerEnd } from './broker-end.js';
+import { brokerCertificateDirectory } from '../../security/certificate-directory.js';
+import type { BrokerExit } from './broker-exit.js';
 import { spawnBroker, stopBroker } from './broker-process.js';
 
 /**
@@ -24,7 +24,7 @@ export interface LocalClusterOptions {
   /** Number of initial brokers, which are named n1, n2, ... */
   readonly brokerCount: number;
   /** Numbers (K in nK) of the brokers that were added later and have a data directory under `data`. */
-  readonly further: readonly number[];
+  readonly addedBrokers: readonly number[];
   readonly host: string;
   /**
    * Client port of the first broker. For every kind of listener, each subsequent broker uses the next port number.
@@ -45,7 +45,7 @@ export interface LocalClusterOptions {
   /** Called for each line that a broker writes to stderr. */
   readonly onLine: (broker: string, line: string) => void;
   /** Called when a broker exits without a call to `stop`. The broker has already been removed from `running`. */
-  readonly onEnded: (broker: LocalBroker, end: BrokerEnd) => void;
+  readonly onExit: (broker: LocalBroker, end: BrokerExit) => void;
 }
 
 export interface LocalBroker {
@@ -58,7 +58,7 @@ export interface LocalBroker {
   readonly args: readonly string[];
   readonly pid: number | undefined;
   /** Whether the broker was added after the cluster was bootstrapped. */
-  readonly isFurther: boolean;
+  readonly isAdded: boolean;
 }
 
 export interface LocalCluster {
@@ -84,7 +84,7 @@ export interface LocalCluster {
  * Returns the numbers of the added brokers that have an initialized data directory in `data`. Only numbers above
  * `brokerCount` and up to `max` are considered.
  */
-export async function furtherBrokers(data: string, brokerCount: number, max: number): Promise<number[]> {
+export async function findAddedBrokers(data: string, brokerCount: number, max: number): Promise<number[]> {
   const found = await Promise.all(
     (await namesIn(data)).map(async (name) => {
       const number = Number(/^n([1-9]\d{0,3})$/.exec(name)?.[1] ?? 0);
@@ -96,15 +96,17 @@ export async function furtherBrokers(data: string, brokerCount: number, max: num
 }
 
 /** Returns the IDs of the initial brokers followed by those of the added brokers. */
-export function localNames(brokerCount: number, further: readonly number[]): string[] {
-  return [...Array.from({ length: brokerCount }, (_, i) => i + 1), ...further].map((number) => `n${number}`);
+export function localNames(brokerCount: number, addedBrokers: readonly number[]): string[] {
+  return [...Array.from({ length: brokerCount }, (_, i) => i + 1), ...addedBrokers].map(
+    (number) => `n${number}`,
+  );
 }
 
 /**
  * Lists a directory. Returns an empty list if it is unreadable, because the broker that needs it reports the error.
  */
-function namesIn(folder: string): Promise<string[]> {
-  return readdir(folder).catch(() => []);
+function namesIn(directory: string): Promise<string[]> {
+  return readdir(directory).catch(() => []);
 }
 
 export function startLocalCluster(options: LocalClusterOptions): LocalCluster {
@@ -117,18 +119,18 @@ export function startLocalCluster(options: LocalClusterOptions): LocalCluster {
   const httpAddresses = new Map<string, string>();
   const consoleUrls = new Map<string, string>();
   let stopping = false;
-  const silent = new Set(localNames(options.brokerCount, options.further));
+  const notListening = new Set(localNames(options.brokerCount, options.addedBrokers));
   let allListen: () => void = () => undefined;
   const listening = new Promise<void>((resolve) => {
     allListen = resolve;
   });
-  const heard = (id: string): void => {
-    if (silent.delete(id) && silent.size === 0) allListen();
+  const markStarted = (id: string): void => {
+    if (notListening.delete(id) && notListening.size === 0) allListen();
   };
-  const start = (number: number, isFurther: boolean): LocalBroker => {
-    const planned = plan(options, number, isFurther ? [peers, '--join'] : [peers]);
+  const start = (number: number, isAdded: boolean): LocalBroker => {
+    const planned = plan(options, number, isAdded ? [peers, '--join'] : [peers]);
     const { id, args } = planned;
-    let said: string | undefined;
+    let errorMessage: string | undefined;
     const env = { ...options.env, BELLWETHER_LOG: brokerLogLevel(options.env) };
     const child = spawnBroker(args, env, (line) => {
       if (line.includes(LISTENING)) {
@@ -138,28 +140,28 @@ export function startLocalCluster(options: LocalClusterOptions): LocalCluster {
         if (http !== undefined) httpAddresses.set(id, http);
         const consoleUrl = CONSOLE_URL.exec(line)?.[1];
         if (consoleUrl !== undefined) consoleUrls.set(id, consoleUrl);
-        heard(id);
+        markStarted(id);
       }
       if (line.includes(WAITING)) waiting.add(id);
       if (line.includes(SERVING)) waiting.delete(id);
-      if (line.startsWith(FAILED)) said = line.slice(FAILED.length);
+      if (line.startsWith(FAILED)) errorMessage = line.slice(FAILED.length);
       options.onLine(id, line);
     });
     children.set(id, child);
-    const broker = { ...planned, pid: child.pid, isFurther };
+    const broker = { ...planned, pid: child.pid, isAdded };
     // Use "close" and not "exit": it fires after stderr is fully read, so the broker's last error message is
     // available.
     child.once('close', (code, signal) => {
       ended.add(id);
       waiting.delete(id);
-      if (!stopping) options.onEnded(broker, { how: signal ?? `exit code ${String(code)}`, said });
-      heard(id);
+      if (!stopping) options.onExit(broker, { status: signal ?? `exit code ${String(code)}`, errorMessage });
+      markStarted(id);
     });
     return broker;
   };
   const brokers = [
     ...first.map((number) => start(number, false)),
-    ...options.further.map((number) => start(number, true)),
+    ...options.addedBrokers.map((number) => start(number, true)),
   ];
   return {
     brokers,
@@ -194,7 +196,7 @@ function plan(
   args.push('--kafka-listen', `${options.host}:${options.kafkaPort + number - 1}+`);
   args.push('--http-listen', `${options.host}:${options.httpPort + number - 1}+`);
   args.push('--peers', ...peers, '--data', join(options.data, id), ...options.serveArgs);
-  if (options.certs !== undefined) args.push('--tls-dir', brokerFolder(options.certs, id));
+  if (options.certs !== undefined) args.push('--tls-dir', brokerCertificateDirectory(options.certs, id));
   return { id, address, peerAddress, args };
 }
 

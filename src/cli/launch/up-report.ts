@@ -1,11 +1,11 @@
 /** Formats the output of `bellwether up`: the cluster summary, warnings and suggested next commands. */
 
 import { resolve } from 'node:path';
-import type { UserFiles } from '../../security/certificate-folder.js';
+import type { UserFiles } from '../../security/certificate-directory.js';
 import type { BrokerDescription, ClusterMetadata } from '../../client/index.js';
 import { DEFAULT_BOOTSTRAP } from '../../base/config.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { type BrokerEnd, saysNoMember } from './broker-end.js';
+import { type BrokerExit, exitedAsNonMember } from './broker-exit.js';
 import type { CliIo } from '../base/io.js';
 import type { LocalBroker, LocalCluster } from './local-cluster.js';
 import { print } from '../base/output.js';
@@ -22,13 +22,17 @@ export interface UpState {
   /** IDs and inter-broker addresses of all cluster members. Empty if the broker list could not be fetched. */
   readonly members: readonly Pick<BrokerDescription, 'id' | 'peerAddress'>[];
   /** Brokers that exited during startup, by broker ID. */
-  readonly ends: ReadonlyMap<string, BrokerEnd>;
+  readonly ends: ReadonlyMap<string, BrokerExit>;
   /** TLS files for clients. Undefined if TLS is disabled. */
   readonly tls?: UserFiles | undefined;
 }
 
 /** Prints the startup summary. `topic` is the topic to use in the suggested commands. */
-export async function introduce(io: CliIo, state: UpState, topic: string | undefined): Promise<void> {
+export async function printStartupSummary(
+  io: CliIo,
+  state: UpState,
+  topic: string | undefined,
+): Promise<void> {
   const { cluster, metadata } = state;
   const brokers = cluster.running.map(({ id, address, pid }) => `  ${id}  ${address}  pid ${String(pid)}`);
   await io.stdout.write(
@@ -57,12 +61,12 @@ function addressLines({ running, kafkaAddresses, httpAddresses, consoleUrls }: U
 /** Returns notices about membership changes, unavailable brokers and leaderless partitions. */
 export function notices(state: UpState): string[] {
   const { cluster, metadata } = state;
-  const absent = metadata.brokers.filter(({ alive }) => !alive).map(({ id }) => absentText(state, id));
+  const absent = metadata.brokers.filter(({ alive }) => !alive).map(({ id }) => unavailableText(state, id));
   const leaderless = metadata.topics.flatMap(({ topic, partitions }) =>
     partitions.filter(({ leader }) => leader === undefined).map(({ partition }) => `${topic}/${partition}`),
   );
   return [
-    ...[...state.ends].flatMap(([id, end]) => endedText(state, id, end) ?? []),
+    ...[...state.ends].flatMap(([id, end]) => startupExitText(state, id, end) ?? []),
     ...cluster.brokers.filter(({ id }) => cluster.waiting.has(id)).map(waitingText),
     ...absent,
     ...(leaderless.length === 0 ? [] : [`Warning: partitions without a leader: ${leaderless.join(', ')}`]),
@@ -73,23 +77,24 @@ export function notices(state: UpState): string[] {
  * Returns the notice for a broker that exited during startup. Returns undefined for a member that is down, which
  * `unavailableText` reports.
  */
-function endedText({ metadata }: UpState, id: string, end: BrokerEnd): string | undefined {
+function startupExitText({ metadata }: UpState, id: string, end: BrokerExit): string | undefined {
   const member = metadata.brokers.find((broker) => broker.id === id);
   if (member?.alive === true) return `${id} is already running in another process.`;
   if (member !== undefined) return undefined;
-  if (saysNoMember(end)) return `${id} was removed from the cluster; its data directory is no longer used.`;
-  return `${id} is not a cluster member and did not start: ${end.said ?? end.how}`;
+  if (exitedAsNonMember(end))
+    return `${id} was removed from the cluster; its data directory is no longer used.`;
+  return `${id} is not a cluster member and did not start: ${end.errorMessage ?? end.status}`;
 }
 
 function waitingText({ id, peerAddress }: LocalBroker): string {
   return `${id} is not a cluster member. To add it, run: ${programName()} broker add ${id}=${peerAddress}`;
 }
 
-function absentText({ cluster, metadata, members, ends }: UpState, id: string): string {
+function unavailableText({ cluster, metadata, members, ends }: UpState, id: string): string {
   if (cluster.running.some((broker) => broker.id === id)) {
     return `Warning: ${id} is running, but the other brokers cannot reach it`;
   }
-  const said = ends.get(id)?.said;
+  const errorMessage = ends.get(id)?.errorMessage;
   const args =
     cluster.brokers.find((broker) => broker.id === id)?.args ??
     serveArgs(
@@ -99,7 +104,7 @@ function absentText({ cluster, metadata, members, ends }: UpState, id: string): 
       cluster.running,
     );
   return (
-    `Warning: ${id} is a cluster member but is not running${said === undefined ? '' : ` (${said})`}. Start it with:\n` +
+    `Warning: ${id} is a cluster member but is not running${errorMessage === undefined ? '' : ` (${errorMessage})`}. Start it with:\n` +
     `    ${programName()} ${args.join(' ')}`
   );
 }
@@ -163,12 +168,16 @@ function nextSteps(
  * mention the quorum, because `up` does not know the current membership or whether brokers started elsewhere are
  * running.
  */
-export function lossText(broker: LocalBroker, end: BrokerEnd, running: readonly LocalBroker[]): string {
+export function brokerExitText(
+  broker: LocalBroker,
+  end: BrokerExit,
+  running: readonly LocalBroker[],
+): string {
   const { id, args } = broker;
-  if (saysNoMember(end)) return `${id} was removed from the cluster and has exited.`;
+  if (exitedAsNonMember(end)) return `${id} was removed from the cluster and has exited.`;
   const rest = running.length === 0 ? 'none' : running.map((each) => each.id).join(', ');
   return (
-    `Broker ${id} exited (${end.how}). Local brokers still running: ${rest}.\n` +
+    `Broker ${id} exited (${end.status}). Local brokers still running: ${rest}.\n` +
     'To start it again, run this in another terminal (Ctrl-C in this terminal will not stop it):\n' +
     `  ${programName()} ${args.join(' ')}`
   );
@@ -178,6 +187,6 @@ export function lossText(broker: LocalBroker, end: BrokerEnd, running: readonly 
  * Returns the error for the exit of the last local broker. Members that were started elsewhere may still be
  * running.
  */
-export function noneLeft(): BellwetherError {
+export function allBrokersExited(): BellwetherError {
   return new BellwetherError('SHUTTING_DOWN', 'all brokers started by this command have exited');
 }

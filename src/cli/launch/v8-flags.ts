@@ -8,7 +8,7 @@ import { setFlagsFromString } from 'node:v8';
  */
 const HEAP_GROWING_PERCENT = 300;
 
-export function letHeapGrow(): void {
+export function configureHeapGrowth(): void {
   setFlagsFromString(`--heap-growing-percent=${HEAP_GROWING_PERCENT}`);
 }
 
@@ -17,7 +17,7 @@ export function letHeapGrow(): void {
  * V8 compiles a function on its first call and flushes bytecode that has not run for a few garbage collections,
  * which would add compile time to every failover.
  */
-export async function compiledAhead<Modules>(load: () => Promise<Modules>): Promise<Modules> {
+export async function withEagerCompilation<Modules>(load: () => Promise<Modules>): Promise<Modules> {
   setFlagsFromString('--no-flush-bytecode');
   setFlagsFromString('--no-lazy');
   try {

@@ -20,13 +20,13 @@ import { jsonBytes } from '../base/output.js';
 /** Version of the export format. */
 const VERSION = 1;
 /** Maximum number of records that an import passes to the producer in one call. */
-const RECORDS_AT_ONCE = 1_000;
+const IMPORT_BATCH_RECORDS = 1_000;
 /** Name prefix of internal topics, which are not exported. */
-const INTERNAL = '__';
+const INTERNAL_TOPIC_PREFIX = '__';
 
 type JsonBytes = ReturnType<typeof jsonBytes>;
 
-interface Begin {
+interface HeaderLine {
   readonly kind: 'bellwether-export';
   readonly version: number;
 }
@@ -61,11 +61,11 @@ interface RecordLine extends PartitionRef {
   readonly headers?: readonly (readonly [string, JsonBytes])[];
 }
 /** The last line of an export. If it is missing, the export was truncated. */
-interface End {
+interface EndLine {
   readonly kind: 'end';
   readonly records: number;
 }
-type Line = Begin | TopicLine | UserLine | OffsetLine | RecordLine | End;
+type Line = HeaderLine | TopicLine | UserLine | OffsetLine | RecordLine | EndLine;
 
 export interface Counts {
   topics: number;
@@ -89,7 +89,9 @@ export async function exportCluster(
 ): Promise<void> {
   const line = (content: Line): string => `${JSON.stringify(content)}\n`;
   await write(line({ kind: 'bellwether-export', version: VERSION }));
-  const summaries = (await client.admin.listTopics()).filter(({ topic }) => !topic.startsWith(INTERNAL));
+  const summaries = (await client.admin.listTopics()).filter(
+    ({ topic }) => !topic.startsWith(INTERNAL_TOPIC_PREFIX),
+  );
   const missing = names.find((name) => !summaries.some(({ topic }) => topic === name));
   if (missing !== undefined) {
     throw new BellwetherError('UNKNOWN_TOPIC_OR_PARTITION', `topic ${missing} does not exist`);
@@ -150,7 +152,7 @@ export async function importCluster(
   input: AsyncIterable<Uint8Array>,
   counts: Counts,
 ): Promise<void> {
-  const importing = new Importing(client, counts);
+  const importer = new Importer(client, counts);
   let number = 0;
   let last: Line | undefined;
   const lines = createInterface({ input: Readable.from(input), crlfDelay: Infinity });
@@ -158,16 +160,16 @@ export async function importCluster(
   lines.on('error', () => undefined);
   for await (const text of lines) {
     number += 1;
-    last = parsed(text, number);
-    await importing.take(last);
+    last = parseLine(text, number);
+    await importer.importLine(last);
   }
   if (last?.kind !== 'end' || last.records !== counts.records) {
     throw invalid(`the export is truncated after line ${number}`);
   }
-  await importing.end();
+  await importer.end();
 }
 
-function parsed(text: string, number: number): Line {
+function parseLine(text: string, number: number): Line {
   let line: Partial<Line> | null;
   try {
     line = JSON.parse(text) as Partial<Line> | null;
@@ -181,15 +183,15 @@ function parsed(text: string, number: number): Line {
   }
   const isBegin = line?.kind === 'bellwether-export';
   if (number === 1 && !isBegin) throw invalid('the input does not start with an export header');
-  if (isBegin && (line as Begin).version !== VERSION) {
+  if (isBegin && (line as HeaderLine).version !== VERSION) {
     throw invalid(
-      `the export has format version ${(line as Begin).version}, but this release supports only version ${VERSION}`,
+      `the export has format version ${(line as HeaderLine).version}, but this release supports only version ${VERSION}`,
     );
   }
   return line as Line;
 }
 
-class Importing {
+class Importer {
   readonly #client: BellwetherClient;
   readonly #counts: Counts;
   readonly #producer: ReturnType<BellwetherClient['producer']>;
@@ -210,7 +212,7 @@ class Importing {
     this.#producer = client.producer();
   }
 
-  async take(line: Line): Promise<void> {
+  async importLine(line: Line): Promise<void> {
     const { admin } = this.#client;
     switch (line.kind) {
       case 'user':
@@ -241,7 +243,7 @@ class Importing {
     const at = this.#at(line);
     for (const each of at.offsets) if (each.to === undefined && each.offset <= offset) each.to = at.count;
     at.count += 1;
-    if (topic !== this.#topic || this.#records.length >= RECORDS_AT_ONCE) await this.#send();
+    if (topic !== this.#topic || this.#records.length >= IMPORT_BATCH_RECORDS) await this.#send();
     this.#topic = topic;
     const headers = line.headers?.map(([key, value]) => ({ key, value: bytesOf(value) }));
     const { key, value, timestamp_ms: timestampMs } = line;

@@ -31,7 +31,7 @@ const CARRIAGE_RETURN = 0x0d;
  */
 export async function* lineBatches(
   input: AsyncIterable<Uint8Array>,
-  isCut: () => boolean = () => false,
+  isInterrupted: () => boolean = () => false,
 ): AsyncGenerator<Uint8Array[], void> {
   const chunks = input[Symbol.asyncIterator]();
   const splitter = new LineSplitter();
@@ -39,14 +39,14 @@ export async function* lineBatches(
   let sizeBytes = 0;
   let next = nextChunk(chunks);
   for (;;) {
-    const chunk = batch.length === 0 ? await next : await within(next, LINGER_MS);
+    const chunk = batch.length === 0 ? await next : await withTimeout(next, LINGER_MS);
     if (chunk === undefined) {
       yield batch;
       [batch, sizeBytes] = [[], 0];
       continue;
     }
     if (chunk.done !== true) next = nextChunk(chunks);
-    const rest = chunk.done === true && !isCut() ? splitter.end() : [];
+    const rest = chunk.done === true && !isInterrupted() ? splitter.end() : [];
     for (const line of chunk.done === true ? rest : splitter.lines(chunk.value)) {
       if (
         batch.length > 0 &&
@@ -58,9 +58,9 @@ export async function* lineBatches(
       batch.push(line);
       sizeBytes += line.length;
     }
-    if (chunk.done !== true && splitter.refusal === undefined) continue;
+    if (chunk.done !== true && splitter.error === undefined) continue;
     if (batch.length > 0) yield batch;
-    if (splitter.refusal !== undefined) throw splitter.refusal;
+    if (splitter.error !== undefined) throw splitter.error;
     return;
   }
 }
@@ -68,7 +68,7 @@ export async function* lineBatches(
 /** Splits chunks into lines, buffering an incomplete line until its end arrives. */
 class LineSplitter {
   /** The error for a line that is too long. Once it is set, no more lines are returned. */
-  refusal: BellwetherError | undefined;
+  error: BellwetherError | undefined;
   #parts: Uint8Array[] = [];
   #sizeBytes = 0;
   #lineNumber = 1;
@@ -79,8 +79,8 @@ class LineSplitter {
     let start = 0;
     for (;;) {
       const end = chunk.indexOf(NEWLINE, start);
-      this.#hold(chunk.subarray(start, end === -1 ? chunk.length : end));
-      if (end === -1 || this.refusal !== undefined) return;
+      this.#buffer(chunk.subarray(start, end === -1 ? chunk.length : end));
+      if (end === -1 || this.error !== undefined) return;
       const line = this.#take();
       this.#endsWithReturn ??= line.at(-1) === CARRIAGE_RETURN;
       yield this.#endsWithReturn && line.at(-1) === CARRIAGE_RETURN ? line.subarray(0, -1) : line;
@@ -93,12 +93,12 @@ class LineSplitter {
     return this.#sizeBytes > 0 ? [this.#take()] : [];
   }
 
-  #hold(part: Uint8Array): void {
+  #buffer(part: Uint8Array): void {
     this.#sizeBytes += part.length;
     if (this.#sizeBytes > LINE_BYTES_MAX) {
       const message = `line ${this.#lineNumber} of the input is longer than ${LINE_BYTES_MAX} bytes`;
       const metadata = { line: String(this.#lineNumber), size_max_bytes: String(LINE_BYTES_MAX) };
-      this.refusal = new BellwetherError('RECORD_BATCH_TOO_LARGE', message, { metadata });
+      this.error = new BellwetherError('RECORD_BATCH_TOO_LARGE', message, { metadata });
       return;
     }
     if (part.length > 0) this.#parts.push(part);
@@ -124,7 +124,7 @@ function nextChunk(chunks: AsyncIterator<Uint8Array>): Promise<IteratorResult<Ui
 }
 
 /** Returns the result of `promise`, or undefined if it does not settle within `waitMs`. */
-async function within<T>(promise: Promise<T>, waitMs: number): Promise<T | undefined> {
+async function withTimeout<T>(promise: Promise<T>, waitMs: number): Promise<T | undefined> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<undefined>((resolve) => {
     timer = setTimeout(resolve, waitMs, undefined);

@@ -19,7 +19,7 @@ const WAIT_MS = 1_000;
 const WAIT_SHARED_MS = 50;
 
 /** The read position in one partition. */
-export interface Reading {
+export interface PartitionCursor {
   readonly ref: PartitionRef;
   /** Next offset to read. */
   position: number;
@@ -29,14 +29,14 @@ export interface Reading {
 
 export interface ReadersOptions {
   readonly client: BellwetherClient;
-  readonly readings: readonly Reading[];
+  readonly cursors: readonly PartitionCursor[];
   /** Returns the number of records still to be read across all partitions. */
   readonly wanted: () => number;
   /**
    * Receives the next records of a partition, in order. The partition is not fetched again until the promise
    * resolves.
    */
-  readonly take: (partition: number, records: readonly ConsumedRecord[]) => Promise<void>;
+  readonly onRecords: (partition: number, records: readonly ConsumedRecord[]) => Promise<void>;
   readonly signal: AbortSignal;
 }
 
@@ -45,17 +45,17 @@ export interface ReadersOptions {
  * aborted, resolves after the fetches in flight return. Rejects with the first error.
  */
 export async function readPartitions(options: ReadersOptions): Promise<void> {
-  const { readings, signal, wanted } = options;
-  const waiting = readings.filter((reading) => !isDone(reading));
-  const shares = waiting.length > READERS_MAX;
-  const turn = turns();
+  const { cursors, signal, wanted } = options;
+  const waiting = cursors.filter((cursor) => !isDone(cursor));
+  const hasSharedReaders = waiting.length > READERS_MAX;
+  const enqueue = serialQueue();
   const failed = new AbortController();
   const reader = async (): Promise<void> => {
     for (;;) {
-      const reading = waiting.shift();
-      if (reading === undefined || signal.aborted || failed.signal.aborted || wanted() === 0) return;
-      await readOnce(options, reading, shares ? WAIT_SHARED_MS : WAIT_MS, turn);
-      if (!isDone(reading)) waiting.push(reading);
+      const cursor = waiting.shift();
+      if (cursor === undefined || signal.aborted || failed.signal.aborted || wanted() === 0) return;
+      await readOnce(options, cursor, hasSharedReaders ? WAIT_SHARED_MS : WAIT_MS, enqueue);
+      if (!isDone(cursor)) waiting.push(cursor);
     }
   };
   const readers = Array.from({ length: Math.min(READERS_MAX, waiting.length) }, reader);
@@ -63,39 +63,39 @@ export async function readPartitions(options: ReadersOptions): Promise<void> {
   await Promise.all(readers);
 }
 
-function isDone({ position, end }: Reading): boolean {
+function isDone({ position, end }: PartitionCursor): boolean {
   return end !== undefined && position >= end;
 }
 
 async function readOnce(
-  { client, wanted, take, signal }: ReadersOptions,
-  reading: Reading,
+  { client, wanted, onRecords, signal }: ReadersOptions,
+  cursor: PartitionCursor,
   maxWaitMs: number,
-  turn: Turn,
+  enqueue: SerialQueue,
 ): Promise<void> {
-  const { ref, end = Number.POSITIVE_INFINITY } = reading;
-  const maxRecords = Math.min(FETCH_RECORDS_MAX, wanted(), end - reading.position);
+  const { ref, end = Number.POSITIVE_INFINITY } = cursor;
+  const maxRecords = Math.min(FETCH_RECORDS_MAX, wanted(), end - cursor.position);
   if (maxRecords === 0) return;
   const options = { maxRecords, maxWaitMs, wholeBatches: true };
-  const { records, nextOffset } = await client.fetch(ref, reading.position, options);
+  const { records, nextOffset } = await client.fetch(ref, cursor.position, options);
   if (records.length === 0) {
-    reading.position = nextOffset;
+    cursor.position = nextOffset;
     return;
   }
-  await turn(async () => {
+  await enqueue(async () => {
     // While this batch was queued, the read may have been aborted or other partitions may have reached the record
     // limit.
     if (signal.aborted) return;
     const taken = records.filter(({ offset }) => offset < end).slice(0, wanted());
-    await take(ref.partition, taken);
-    reading.position = nextOffset;
+    await onRecords(ref.partition, taken);
+    cursor.position = nextOffset;
   });
 }
 
-type Turn = (work: () => Promise<void>) => Promise<void>;
+type SerialQueue = (work: () => Promise<void>) => Promise<void>;
 
 /** Returns a function that runs tasks one at a time. After a task fails, no later task runs. */
-function turns(): Turn {
+function serialQueue(): SerialQueue {
   let last: Promise<void> = Promise.resolve();
   return (work) => (last = last.then(work));
 }

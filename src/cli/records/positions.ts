@@ -1,11 +1,16 @@
 /** Parses and resolves the start position of `consume --offset`. */
 import { InvalidArgumentError } from 'commander';
 import type { BellwetherClient, PartitionRef } from '../../client/index.js';
-import { moment, type Moment } from '../base/arguments.js';
+import { timestampPosition, type TimestampPosition } from '../base/arguments.js';
 import { offsetOutOfRange } from './offset-error.js';
 
 /** A start position. `last` counts back from the end of each partition. */
-export type Position = 'beginning' | 'end' | { readonly offset: number } | { readonly last: number } | Moment;
+export type Position =
+  | 'beginning'
+  | 'end'
+  | { readonly offset: number }
+  | { readonly last: number }
+  | TimestampPosition;
 
 /**
  * Parses `beginning`, `end`, an offset, `-N` for the last N records, or `@TIME`. Also accepts `earliest`, `latest`
@@ -16,7 +21,7 @@ export function positionFlag(text: string): Position {
   if (text === 'end' || text === 'latest') return 'end';
   if (/^\d{1,15}$/.test(text)) return { offset: Number(text) };
   if (/^-\d{1,15}$/.test(text)) return { last: Number(text.slice(1)) };
-  const time = moment(text.replace(/^s@/, '@'));
+  const time = timestampPosition(text.replace(/^s@/, '@'));
   if (time !== undefined) return time;
   throw new InvalidArgumentError(
     'It must be "beginning", "end", an offset, -N for the last N records, or @TIME.',
@@ -24,7 +29,7 @@ export function positionFlag(text: string): Position {
 }
 
 /** The range of offsets to read from a partition. */
-export interface Extent {
+export interface OffsetRange {
   readonly start: number;
   /** The high watermark when the range was resolved (exclusive). */
   readonly end: number;
@@ -36,7 +41,11 @@ export interface Extent {
  *
  * @throws BellwetherError OFFSET_OUT_OF_RANGE if an explicit offset is outside the partition's range.
  */
-export async function extentOf(client: BellwetherClient, ref: PartitionRef, at: Position): Promise<Extent> {
+export async function resolveOffsetRange(
+  client: BellwetherClient,
+  ref: PartitionRef,
+  at: Position,
+): Promise<OffsetRange> {
   const [{ offset: earliest }, { offset: end }] = await Promise.all([
     client.listOffsets(ref, 'earliest'),
     client.listOffsets(ref, 'latest'),

@@ -4,16 +4,16 @@ import type { ConsumedRecord } from '../../client/index.js';
 import { escapedBytes } from './escapes.js';
 
 /** A record with its topic and partition, as input to a format. */
-export interface Printed {
+export interface FormatInput {
   readonly topic: string;
   readonly partition: number;
   readonly record: ConsumedRecord;
 }
 
 /** Formats one record as bytes. */
-export type RecordFormat = (printed: Printed) => Uint8Array;
+export type RecordFormat = (printed: FormatInput) => Uint8Array;
 
-type Piece = (printed: Printed) => Uint8Array | string;
+type Piece = (printed: FormatInput) => Uint8Array | string;
 
 /**
  * Returns the format specifiers, keyed by the character after `%`. `nullText` is printed for a null key or value.

@@ -15,7 +15,7 @@ import type { SettledRange } from '../../client/index.js';
  * call. The calls therefore always fit in the producer's buffer, so none can block on buffer space and be overtaken
  * by a later one.
  */
-const GROUPS_MAX = 16;
+const IN_FLIGHT_SENDS_MAX = 16;
 
 /** Summary of the records appended to one partition. */
 export interface Tally {
@@ -38,7 +38,7 @@ export class RecordSender {
   failure: BellwetherError | undefined;
   readonly #topic: string;
   readonly #producer: ReturnType<BellwetherClient['producer']>;
-  readonly #underWay = new Set<Promise<void>>();
+  readonly #inFlight = new Set<Promise<void>>();
   #fail: () => void = () => undefined;
 
   constructor(client: BellwetherClient, topic: string, options: ProducerOptions) {
@@ -59,16 +59,16 @@ export class RecordSender {
     const addressed = records.map((record) => ({ ...record, partition }));
     const sent = this.#producer.sendAllSettled(this.#topic, addressed).then((ranges) => {
       this.#count(records, ranges);
-      this.#underWay.delete(sent);
+      this.#inFlight.delete(sent);
     });
-    this.#underWay.add(sent);
+    this.#inFlight.add(sent);
     sent.catch(() => undefined); // A rejection is handled below or in `end`.
-    while (this.#underWay.size >= GROUPS_MAX) await Promise.race(this.#underWay);
+    while (this.#inFlight.size >= IN_FLIGHT_SENDS_MAX) await Promise.race(this.#inFlight);
   }
 
   /** Waits for the outcome of every record and closes the producer. */
   async end(): Promise<void> {
-    await Promise.all(this.#underWay);
+    await Promise.all(this.#inFlight);
     await this.#producer.close();
   }
 
@@ -84,7 +84,7 @@ export class RecordSender {
         this.failure ??= error;
         this.#fail();
       } else if (partition !== undefined) {
-        this.tallies.set(partition, added(this.tallies.get(partition), range));
+        this.tallies.set(partition, addToTally(this.tallies.get(partition), range));
         this.counts.appended += recordCount;
         this.counts.appendedBytes += some.reduce((sum, record) => sum + bytesOf(record), 0);
       }
@@ -97,7 +97,7 @@ function bytesOf({ key, value }: OutgoingRecord): number {
 }
 
 /** Adds an acknowledged range to a partition's summary. Ranges may be acknowledged out of order. */
-function added(tally: Tally | undefined, { baseOffset, recordCount, term }: SettledRange): Tally {
+function addToTally(tally: Tally | undefined, { baseOffset, recordCount, term }: SettledRange): Tally {
   const lastOffset = baseOffset === -1 ? -1 : baseOffset + recordCount - 1;
   if (tally === undefined) return { recordCount, firstOffset: baseOffset, lastOffset, term };
   return {

@@ -1,6 +1,6 @@
 /** Table and JSON formats of leader changes, shared by the leadership commands. */
 import type { LeadershipChange, LeadershipTimeline } from '../../client/index.js';
-import { causeWords, timeText } from './leadership-words.js';
+import { causeLabel, timeText } from './leadership-text.js';
 import type { Cell, Section } from '../base/output.js';
 
 /** Column headers for `changeRow`. Durations are in milliseconds. */
@@ -65,7 +65,7 @@ export function changeRow(change: LeadershipChange): readonly Cell[] {
     previousLeader,
     leader,
     term,
-    causeWords(cause),
+    causeLabel(cause),
     tenths(timeline?.detectMs),
     tenths(timeline?.electMs),
     tenths(timeline?.commitMs),

@@ -10,11 +10,11 @@ import type { Report, Section } from '../base/output.js';
  * @param seconds - Planned duration of the workload.
  */
 export function progressText(
-  { phase, elapsedS, acknowledged, unknown, failovers, faults, broken }: Progress,
+  { phase, elapsedS, acknowledged, unknown, failovers, faults, activeFault }: Progress,
   seconds: number,
 ): string {
   const time = phase === 'writing' ? `${elapsedS.toFixed(0)} of ${seconds} s` : phase;
-  const now = broken === undefined ? '' : `; active fault: ${broken}`;
+  const now = activeFault === undefined ? '' : `; active fault: ${activeFault}`;
   return `${time}: ${acknowledged} acknowledged, ${unknown} unknown, ${faults} faults, ${failovers} failovers${now}`;
 }
 

@@ -4,16 +4,16 @@ import { BellwetherError } from '../../errors/bellwether-error.js';
 import { INT32_MAX } from '../../base/limits.js';
 import { createBrokerAdmin, createReplicaAdmin } from './broker-admin.js';
 import { checkCallOptions } from '../base/call-options.js';
-import { checkRef, checkText } from '../base/checked-argument.js';
+import { checkRef, checkString } from '../base/checked-argument.js';
 import { checkedOption } from '../base/checked-option.js';
 import { toTransfer } from '../base/convert-leadership.js';
 import { toDescription, toTopic } from '../base/convert.js';
-import { describeGroup, describeLogs, listGroups } from './every-broker.js';
+import { describeGroup, describeLogs, listGroups } from './all-brokers.js';
 import { createHealthAdmin } from './health.js';
 import { initProducer } from '../calls/init-producer.js';
-import type { TransferResult } from '../types/leadership-types.js';
+import type { TransferResult } from '../types/leadership.js';
 import { deleteGroup } from '../calls/offsets.js';
-import { checkMove, FAILOVER_EXPECTED_MS, MAX_BLOCK_DEFAULT_MS } from '../calls/partition.js';
+import { checkTransferOptions, FAILOVER_EXPECTED_MS, MAX_BLOCK_DEFAULT_MS } from '../calls/partition.js';
 import type { Session } from '../routing/session.js';
 import { alterTopicConfig, describeTopic, toWireConfig } from './topic-config.js';
 import type { Admin, CallOptions, PartitionRef, TopicSummary, TransferOptions } from '../types/types.js';
@@ -29,7 +29,7 @@ const PAGES_MAX = 100;
 export function createAdmin(session: Session): Admin {
   return {
     async createTopic(topic, options) {
-      checkText('topic', topic);
+      checkString('topic', topic);
       const { partitions = 0, replicationFactor = 0, config = {} } = options ?? {}; // 0 selects the broker's default.
       const wireConfig = toWireConfig('config', config);
       checkedOption('partitions', partitions, 0, INT32_MAX);
@@ -45,7 +45,7 @@ export function createAdmin(session: Session): Admin {
       return toTopic(response.topic);
     },
     async deleteTopic(topic, options) {
-      checkText('topic', topic);
+      checkString('topic', topic);
       await session.call({
         method: AdminServiceService.deleteTopic,
         request: () => ({ topic }),
@@ -68,7 +68,7 @@ export function createAdmin(session: Session): Admin {
         route: session.anyBroker(),
         options,
       });
-      session.directory.learn(response.brokers);
+      session.directory.setBrokers(response.brokers);
       return toDescription(response);
     },
     ...createHealthAdmin(session),
@@ -118,7 +118,7 @@ async function transferLeadership(
 ): Promise<TransferResult> {
   checkRef(ref);
   const { target, expectedTerm, maxBlockMs } = options ?? {};
-  checkMove({ target, expectedTerm, maxBlockMs });
+  checkTransferOptions({ target, expectedTerm, maxBlockMs });
   const isIdempotent = target !== undefined || expectedTerm !== undefined;
   const response = await session.call({
     method: AdminServiceService.transferLeadership,
@@ -130,7 +130,7 @@ async function transferLeadership(
     optionNames: { target: true, expectedTerm: true, maxBlockMs: true },
   });
   const address = session.directory.addressOf(response.leader);
-  if (address === undefined) session.cache.forget(ref);
-  else session.cache.adopt(ref, { address, term: response.term });
+  if (address === undefined) session.cache.invalidate(ref);
+  else session.cache.updateIfNewer(ref, { address, term: response.term });
   return toTransfer(response);
 }

@@ -1,6 +1,6 @@
 /** Admin client calls for cluster membership, replica reassignment and record deletion. */
 import { AdminServiceService } from '../../../gen/bellwether/v1/admin_service.js';
-import { checkRef, checkText, checkTexts } from '../base/checked-argument.js';
+import { checkRef, checkString, checkStrings } from '../base/checked-argument.js';
 import { checkedOption } from '../base/checked-option.js';
 import { toBrokerDescriptions, toReassignments, toReplication } from '../base/convert-brokers.js';
 import type { UnaryMethod } from '../network/call.js';
@@ -36,20 +36,20 @@ export function createBrokerAdmin(session: Session): BrokerAdmin {
       return toBrokerDescriptions(response);
     },
     async addBroker(broker, peerAddress, options) {
-      checkText('broker', broker);
-      checkText('peerAddress', peerAddress);
-      await change(session, AdminServiceService.addBroker, { broker, peerAddress }, options);
+      checkString('broker', broker);
+      checkString('peerAddress', peerAddress);
+      await callIdempotent(session, AdminServiceService.addBroker, { broker, peerAddress }, options);
     },
     async removeBroker(broker, options) {
-      checkText('broker', broker);
-      await change(session, AdminServiceService.removeBroker, { broker }, options);
+      checkString('broker', broker);
+      await callIdempotent(session, AdminServiceService.removeBroker, { broker }, options);
     },
     async replaceBroker(broker, options) {
-      checkText('broker', broker);
-      await change(session, AdminServiceService.replaceBroker, { broker }, options);
+      checkString('broker', broker);
+      await callIdempotent(session, AdminServiceService.replaceBroker, { broker }, options);
     },
     async checkBrokerStop(broker, options) {
-      checkText('broker', broker);
+      checkString('broker', broker);
       const { blockedPartitions, examples } = await session.call({
         method: AdminServiceService.checkBrokerStop,
         request: () => ({ broker }),
@@ -70,10 +70,10 @@ export function createReplicaAdmin(session: Session): ReplicaAdmin {
   return {
     async reassignPartition(ref, replicas, options) {
       checkRef(ref);
-      checkTexts('replicas', replicas);
+      checkStrings('replicas', replicas);
       const { topic, partition } = ref;
       const request = { topic, partition, replicas: [...replicas] };
-      await change(session, AdminServiceService.reassignPartition, request, options);
+      await callIdempotent(session, AdminServiceService.reassignPartition, request, options);
     },
     async cancelReassignment(ref, options) {
       checkRef(ref);
@@ -136,7 +136,7 @@ async function deleteRecords(
   return { logStartOffset };
 }
 
-async function change<Request>(
+async function callIdempotent<Request>(
   session: Session,
   method: UnaryMethod<Request, unknown>,
   request: Request,

@@ -9,10 +9,10 @@ import { fromServiceError } from '../../wire/status.js';
 import { knownLevel } from '../base/convert-brokers.js';
 import type { Session } from '../routing/session.js';
 import type { Admin, CallOptions } from '../types/types.js';
-import type { BrokerHealth, UnreadyReason } from '../types/types-cluster.js';
+import type { BrokerHealth, UnreadyReason } from '../types/cluster.js';
 
 /** Timeout for one broker's health response, in milliseconds. A slower broker is reported as unreachable. */
-const ANSWER_MS_MAX = 2_000;
+const RESPONSE_TIMEOUT_MS = 2_000;
 
 const REASONS: Readonly<Record<number, UnreadyReason>> = {
   [WireReason.NOT_REGISTERED]: 'NOT_REGISTERED',
@@ -39,7 +39,7 @@ async function describeHealth(session: Session, options: CallOptions | undefined
     route: session.anyBroker(),
     options,
   });
-  const timeoutMs = Math.min(ANSWER_MS_MAX, session.timeoutMs(options));
+  const timeoutMs = Math.min(RESPONSE_TIMEOUT_MS, session.timeoutMs(options));
   return Promise.all(brokers.map(({ id, address }) => healthOf(session, id, address, timeoutMs)));
 }
 
@@ -58,17 +58,17 @@ async function healthOf(
   });
   if (address === '') return unreachable('the broker has not started yet');
   try {
-    const answer = await session.ask(address, AdminServiceService.describeHealth, {}, timeoutMs);
-    if (answer.broker === broker) return toHealth(address, answer);
-    return unreachable(`its address is in use by broker ${answer.broker}`);
+    const response = await session.sendTo(address, AdminServiceService.describeHealth, {}, timeoutMs);
+    if (response.broker === broker) return toHealth(address, response);
+    return unreachable(`its address is in use by broker ${response.broker}`);
   } catch (error) {
     return unreachable(fromServiceError(error).message);
   }
 }
 
-function toHealth(address: string, answer: DescribeHealthResponse): BrokerHealth {
-  const { broker, serving, causes, version, featureLevel, clusterFeatureLevel, warnings } = answer;
-  const { diskFreeBytes, certificatesEndMs } = answer;
+function toHealth(address: string, response: DescribeHealthResponse): BrokerHealth {
+  const { broker, serving, causes, version, featureLevel, clusterFeatureLevel, warnings } = response;
+  const { diskFreeBytes, certificatesEndMs } = response;
   return {
     broker,
     address,

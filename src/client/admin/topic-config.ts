@@ -4,17 +4,17 @@ import {
   TopicConfigSource as WireSource,
   type TopicConfigEntry as WireEntry,
 } from '../../../gen/bellwether/v1/admin_service.js';
-import { checkObject, checkText, checkTexts } from '../base/checked-argument.js';
+import { checkObject, checkString, checkStrings } from '../base/checked-argument.js';
 import { checkedOption, checkNames } from '../base/checked-option.js';
 import { toTopic } from '../base/convert.js';
 import type { Session } from '../routing/session.js';
-import type { CallOptions } from '../types/types-base.js';
+import type { CallOptions } from '../types/base.js';
 import type {
   TopicConfig,
   TopicConfigChange,
   TopicConfigEntry,
   TopicDescription,
-} from '../types/types-topic-config.js';
+} from '../types/topic-config.js';
 
 /** Lowest valid config value, which means unlimited. */
 const NO_LIMIT = -1;
@@ -25,7 +25,7 @@ export async function describeTopic(
   topic: string,
   options: CallOptions | undefined,
 ): Promise<TopicDescription> {
-  checkText('topic', topic);
+  checkString('topic', topic);
   const response = await session.call({
     method: AdminServiceService.describeTopic,
     request: () => ({ topic }),
@@ -43,11 +43,11 @@ export async function alterTopicConfig(
   change: TopicConfigChange,
   options: CallOptions | undefined,
 ): Promise<TopicConfigEntry[]> {
-  checkText('topic', topic);
+  checkString('topic', topic);
   checkNames('alterTopicConfig', change, { set: true, reset: true });
   const { set = {}, reset = [] } = change;
   const wireSet = toWireConfig('set', set);
-  checkTexts('reset', reset);
+  checkStrings('reset', reset);
   const { config } = await session.call({
     method: AdminServiceService.alterTopicConfig,
     request: () => ({ topic, set: wireSet, reset: [...reset] }),

@@ -4,14 +4,19 @@
 import { UserServiceService } from '../../../gen/bellwether/v1/user_service.js';
 import type { Grant as WireGrant } from '../../../gen/bellwether/v1/user_service.js';
 import type { UnaryMethod } from '../network/call.js';
-import { checkList, checkObject, checkText } from '../base/checked-argument.js';
+import { checkList, checkObject, checkString } from '../base/checked-argument.js';
 import { checkedChoice, checkedOption } from '../base/checked-option.js';
-import { ofEveryBroker } from './every-broker.js';
+import { queryAllBrokers } from './all-brokers.js';
 import type { Effect } from '../network/retry-policy.js';
 import type { Session } from '../routing/session.js';
-import type { CallOptions } from '../types/types-base.js';
-import type { Grant, Right, UserAdmin } from '../types/types-users.js';
-import { RIGHT_NAMES, type RightName, rightOf, WIRE_RIGHTS } from '../../wire/rights.js';
+import type { CallOptions } from '../types/base.js';
+import type { Grant, Right, UserAdmin } from '../types/users.js';
+import {
+  PERMISSION_NAMES,
+  type PermissionName,
+  permissionFromWire,
+  WIRE_PERMISSIONS,
+} from '../../wire/permissions.js';
 
 export function createUserAdmin(session: Session): UserAdmin {
   const call = <Request, Response>(
@@ -23,7 +28,7 @@ export function createUserAdmin(session: Session): UserAdmin {
     session.call({ method, request: () => request, effect, route: session.anyBroker(), options });
   return {
     async addUser(user, options) {
-      checkText('user', user);
+      checkString('user', user);
       const { bytesPerSecond } = options ?? {};
       if (bytesPerSecond !== undefined) {
         checkedOption('bytesPerSecond', bytesPerSecond, 0, Number.MAX_SAFE_INTEGER);
@@ -38,38 +43,38 @@ export function createUserAdmin(session: Session): UserAdmin {
       });
     },
     async removeUser(user, options) {
-      checkText('user', user);
+      checkString('user', user);
       await call(UserServiceService.removeUser, { user }, 'write', options);
     },
     async listUsers(options) {
-      const answers = await ofEveryBroker(session, options, 'listUsers', (ask) =>
+      const responses = await queryAllBrokers(session, options, 'listUsers', (ask) =>
         ask(UserServiceService.listUsers, {}),
       );
-      const users = (answers[0]?.users ?? []).map(({ user, grants, tokens, bytesPerSecond }) => ({
+      const users = (responses[0]?.users ?? []).map(({ user, grants, tokens, bytesPerSecond }) => ({
         user,
         bytesPerSecond,
         grants: grants.map(toGrant),
         tokens: tokens.map(({ id, createdMs }) => ({ id, createdMs })),
       }));
-      return { users, rightsHold: answers.every(({ rightsHold }) => rightsHold) };
+      return { users, rightsHold: responses.every(({ rightsHold }) => rightsHold) };
     },
     async createToken(user, options) {
-      checkText('user', user);
+      checkString('user', user);
       const { id, token } = await call(UserServiceService.createToken, { user }, 'write', options);
       return { id, token };
     },
     async revokeToken(user, id, options) {
-      checkText('user', user);
-      checkText('id', id);
+      checkString('user', user);
+      checkString('id', id);
       await call(UserServiceService.revokeToken, { user, id }, 'write', options);
     },
     async grant(user, grants, options) {
-      checkText('user', user);
+      checkString('user', user);
       const request = { user, add: wireGrants(grants), remove: [] };
       await call(UserServiceService.changeGrants, request, 'idempotent_write', options);
     },
     async revoke(user, grants, options) {
-      checkText('user', user);
+      checkString('user', user);
       const request = { user, add: [], remove: wireGrants(grants) };
       await call(UserServiceService.changeGrants, request, 'idempotent_write', options);
     },
@@ -81,12 +86,12 @@ function wireGrants(grants: readonly Grant[]): WireGrant[] {
   return grants.map((grant, index) => {
     checkObject(`grants[${index}]`, grant);
     const { right, name = '' } = grant;
-    checkedChoice<Right>('right', right, RIGHT_NAMES);
-    return { right: WIRE_RIGHTS[right as RightName], name };
+    checkedChoice<Right>('right', right, PERMISSION_NAMES);
+    return { right: WIRE_PERMISSIONS[right as PermissionName], name };
   });
 }
 
 function toGrant({ right, name }: WireGrant): Grant {
-  const known = rightOf(right) ?? 'unknown';
+  const known = permissionFromWire(right) ?? 'unknown';
   return name === '' ? { right: known } : { right: known, name };
 }

@@ -1,7 +1,7 @@
 /** Defaults and validation for the options that every call accepts. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { checkNames, shown } from './checked-option.js';
-import type { CallOptions } from '../types/types-base.js';
+import { checkNames, formatValue } from './checked-option.js';
+import type { CallOptions } from '../types/base.js';
 
 /** Call timeout in milliseconds if neither the call nor the client sets one. */
 export const TIMEOUT_DEFAULT_MS = 10_000;
@@ -31,7 +31,7 @@ export function checkedTimeoutMs(timeoutMs: number): number {
   if (Number.isInteger(timeoutMs) && timeoutMs >= 1 && timeoutMs <= TIMEOUT_MAX_MS) return timeoutMs;
   throw new BellwetherError(
     'INVALID_REQUEST',
-    `timeoutMs must be an integer from 1 to ${TIMEOUT_MAX_MS}, got ${shown(timeoutMs)}`,
+    `timeoutMs must be an integer from 1 to ${TIMEOUT_MAX_MS}, got ${formatValue(timeoutMs)}`,
     { metadata: { field: 'timeoutMs', max: String(TIMEOUT_MAX_MS) } },
   );
 }

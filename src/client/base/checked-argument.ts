@@ -3,8 +3,8 @@
  * sent.
  */
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { checkedOption, isObject, shown } from './checked-option.js';
-import type { PartitionRef } from '../types/types-base.js';
+import { checkedOption, isObject, formatValue } from './checked-option.js';
+import type { PartitionRef } from '../types/base.js';
 import { INT32_MAX } from '../../base/limits.js';
 
 /**
@@ -16,12 +16,12 @@ import { INT32_MAX } from '../../base/limits.js';
 export function checkRef(ref: PartitionRef, field = 'ref'): void {
   if (!isObject(ref))
     throw invalid(field, 'a partition must be an object of the form { topic, partition }', ref);
-  checkText('topic', ref.topic);
+  checkString('topic', ref.topic);
   checkedOption('partition', ref.partition, 0, INT32_MAX);
 }
 
 /** @throws BellwetherError INVALID_REQUEST if `text` is not a non-empty string. */
-export function checkText(field: string, text: string): void {
+export function checkString(field: string, text: string): void {
   if (typeof text !== 'string' || text === '')
     throw invalid(field, `${field} must be a non-empty string`, text);
 }
@@ -33,9 +33,9 @@ export function checkList(field: string, list: readonly unknown[]): void {
 }
 
 /** @throws BellwetherError INVALID_REQUEST if `texts` is not an array of non-empty strings. */
-export function checkTexts(field: string, texts: readonly string[]): void {
+export function checkStrings(field: string, texts: readonly string[]): void {
   checkList(field, texts);
-  for (const [index, text] of texts.entries()) checkText(`${field}[${index}]`, text);
+  for (const [index, text] of texts.entries()) checkString(`${field}[${index}]`, text);
 }
 
 /** @throws BellwetherError INVALID_REQUEST if `value` is not an object. */
@@ -43,6 +43,8 @@ export function checkObject(field: string, value: object): void {
   if (!isObject(value)) throw invalid(field, `${field} must be an object`, value);
 }
 
-function invalid(field: string, what: string, got: unknown): BellwetherError {
-  return new BellwetherError('INVALID_REQUEST', `${what}, got ${shown(got)}`, { metadata: { field } });
+function invalid(field: string, requirement: string, got: unknown): BellwetherError {
+  return new BellwetherError('INVALID_REQUEST', `${requirement}, got ${formatValue(got)}`, {
+    metadata: { field },
+  });
 }

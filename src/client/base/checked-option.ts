@@ -7,7 +7,7 @@ export function checkedOption(field: string, value: number, min: number, max: nu
   if (Number.isInteger(value) && value >= min && value <= max) return value;
   throw new BellwetherError(
     'INVALID_REQUEST',
-    `${field} must be an integer from ${min} to ${max}, got ${shown(value)}`,
+    `${field} must be an integer from ${min} to ${max}, got ${formatValue(value)}`,
     { metadata: { field, min: String(min), max: String(max) } },
   );
 }
@@ -17,8 +17,8 @@ export function checkedOption(field: string, value: number, min: number, max: nu
  */
 export function checkedChoice<Choice>(field: string, value: Choice, allowed: readonly Choice[]): Choice {
   if (allowed.includes(value)) return value;
-  const list = allowed.map(shown).join(', ');
-  throw new BellwetherError('INVALID_REQUEST', `${field} must be one of ${list}; got ${shown(value)}`, {
+  const list = allowed.map(formatValue).join(', ');
+  throw new BellwetherError('INVALID_REQUEST', `${field} must be one of ${list}; got ${formatValue(value)}`, {
     metadata: { field, allowed: list },
   });
 }
@@ -31,19 +31,19 @@ export function checkedChoice<Choice>(field: string, value: Choice, allowed: rea
  * @throws BellwetherError INVALID_REQUEST with the list of valid names.
  */
 export function checkNames<Options extends object>(
-  whose: string,
+  owner: string,
   options: Options,
   names: Readonly<Record<keyof Options, true>>,
 ): void {
   if (!isObject(options)) {
     const allowed = Object.keys(names).join(', ');
-    const message = `the options for ${whose} must be an object, got ${shown(options)}`;
+    const message = `the options for ${owner} must be an object, got ${formatValue(options)}`;
     throw new BellwetherError('INVALID_REQUEST', message, { metadata: { field: 'options', allowed } });
   }
   const unknown = Object.keys(options).find((name) => !Object.hasOwn(names, name));
   if (unknown === undefined) return;
   const allowed = Object.keys(names).join(', ');
-  const message = `${whose} has no option ${shown(unknown)}; valid options are ${allowed}`;
+  const message = `${owner} has no option ${formatValue(unknown)}; valid options are ${allowed}`;
   throw new BellwetherError('INVALID_REQUEST', message, { metadata: { field: unknown, allowed } });
 }
 
@@ -54,9 +54,9 @@ export function isObject(value: unknown): value is Readonly<Record<string, unkno
 }
 
 /** Maximum number of characters of a value to include in an error message. */
-const SHOWN_CHARS_MAX = 80;
+const VALUE_CHARS_MAX = 80;
 
 /** Formats a value for an error message. */
-export function shown(value: unknown): string {
-  return inspect(value, { depth: 1, breakLength: Infinity }).slice(0, SHOWN_CHARS_MAX);
+export function formatValue(value: unknown): string {
+  return inspect(value, { depth: 1, breakLength: Infinity }).slice(0, VALUE_CHARS_MAX);
 }

@@ -12,7 +12,7 @@ import type {
   Reassignment,
   Replication,
   ReplicationMember,
-} from '../types/types-cluster.js';
+} from '../types/cluster.js';
 
 const STATUSES: Readonly<Record<number, BrokerStatus>> = {
   [WireStatus.ACTIVE]: 'ACTIVE',

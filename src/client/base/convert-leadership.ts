@@ -25,7 +25,7 @@ import type {
   PartitionLeader,
   ReplicaStanding,
   TransferResult,
-} from '../types/leadership-types.js';
+} from '../types/leadership.js';
 
 const CAUSES: Readonly<Record<number, LeadershipCause>> = {
   [WireCause.CREATED]: 'CREATED',

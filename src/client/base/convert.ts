@@ -9,7 +9,7 @@ import type { Broker, PartitionMetadata, TopicMetadata } from '../../../gen/bell
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { checkedChoice } from './checked-option.js';
 import type { Acks, ClusterMetadata, PartitionInfo, TopicInfo } from '../types/types.js';
-import type { BrokerInfo, ClusterDescription } from '../types/types-cluster.js';
+import type { BrokerInfo, ClusterDescription } from '../types/cluster.js';
 
 export function toBrokers(brokers: readonly Broker[]): BrokerInfo[] {
   return brokers.map(({ id, address, rack, alive }) => ({ id, address, rack, alive }));

@@ -23,26 +23,26 @@ export class Lifetime {
 
   /** Creates a child scope that also closes when this scope closes or `signal` is aborted. */
   within(signal: AbortSignal | undefined): Lifetime {
-    const part = new Lifetime();
-    const end = (): void => part.close();
+    const child = new Lifetime();
+    const end = (): void => child.close();
     if (this.#closed || signal?.aborted === true) {
       end();
-      return part;
+      return child;
     }
-    const forget = this.onClose(end);
-    const forgetSignal = signal === undefined ? undefined : onAbort(signal, end);
-    part.onClose(() => {
-      forget();
-      forgetSignal?.();
+    const unregister = this.onClose(end);
+    const unregisterSignal = signal === undefined ? undefined : onAbort(signal, end);
+    child.onClose(() => {
+      unregister();
+      unregisterSignal?.();
     });
-    return part;
+    return child;
   }
 
   /** Returns a promise that settles with `work`, or rejects with CLIENT_CLOSED if this scope closes first. */
   whileOpen<Result>(work: Promise<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
-      const forget = this.onClose(() => reject(closedError()));
-      void work.finally(forget).then(resolve, reject);
+      const unregister = this.onClose(() => reject(closedError()));
+      void work.finally(unregister).then(resolve, reject);
     });
   }
 
@@ -52,24 +52,24 @@ export class Lifetime {
     return new Promise((resolve) => {
       const wake = (): void => {
         clearTimeout(timer);
-        forget();
+        unregister();
         resolve();
       };
       const timer = setTimeout(wake, pauseMs);
-      const forget = this.onClose(wake);
+      const unregister = this.onClose(wake);
     });
   }
 
   /** Calls `work` after `delayMs` unless this scope closes first. Returns a function that cancels the timer. */
   after(delayMs: number, work: () => void): () => void {
     const timer = setTimeout(() => {
-      forget();
+      unregister();
       work();
     }, delayMs);
-    const forget = this.onClose(() => clearTimeout(timer));
+    const unregister = this.onClose(() => clearTimeout(timer));
     return () => {
       clearTimeout(timer);
-      forget();
+      unregister();
     };
   }
 
@@ -91,36 +91,36 @@ export class Lifetime {
  * Abort callbacks by signal. They share one event listener, because Node warns of a leak if a signal has more than
  * ten.
  */
-const waitingFor = new WeakMap<AbortSignal, Waiting>();
+const abortListeners = new WeakMap<AbortSignal, AbortListener>();
 
-interface Waiting {
-  readonly works: Set<() => void>;
+interface AbortListener {
+  readonly callbacks: Set<() => void>;
   readonly abort: () => void;
 }
 
 function onAbort(signal: AbortSignal, work: () => void): () => void {
-  const waiting = waitingFor.get(signal) ?? listened(signal);
-  waiting.works.add(work);
+  const listener = abortListeners.get(signal) ?? addAbortListener(signal);
+  listener.callbacks.add(work);
   return () => {
-    waiting.works.delete(work);
-    if (waiting.works.size > 0) return;
-    signal.removeEventListener('abort', waiting.abort);
-    waitingFor.delete(signal);
+    listener.callbacks.delete(work);
+    if (listener.callbacks.size > 0) return;
+    signal.removeEventListener('abort', listener.abort);
+    abortListeners.delete(signal);
   };
 }
 
-function listened(signal: AbortSignal): Waiting {
-  const works = new Set<() => void>();
+function addAbortListener(signal: AbortSignal): AbortListener {
+  const callbacks = new Set<() => void>();
   const abort = (): void => {
-    for (const work of [...works]) work();
+    for (const work of [...callbacks]) work();
   };
-  const waiting = { works, abort };
-  waitingFor.set(signal, waiting);
+  const listener = { callbacks, abort };
+  abortListeners.set(signal, listener);
   signal.addEventListener('abort', abort, { once: true });
-  return waiting;
+  return listener;
 }
 
 /** Creates the error for a request that was not sent because the client, producer or consumer is closed. */
-export function closedError(what = 'client'): BellwetherError {
-  return new BellwetherError('CLIENT_CLOSED', `the ${what} is closed`);
+export function closedError(component = 'client'): BellwetherError {
+  return new BellwetherError('CLIENT_CLOSED', `the ${component} is closed`);
 }

@@ -29,7 +29,7 @@ const OPTIONS = {
 } as const;
 
 /** Part of an attempt's timeout that a long poll reserves for the network round trip, in milliseconds. */
-const ANSWER_MARGIN_MS = 250;
+const RESPONSE_MARGIN_MS = 250;
 
 /**
  * Fetches records starting at `offset`. The long poll expires before the attempt does, so an idle partition returns
@@ -55,7 +55,7 @@ export async function fetch(
   );
   const wholeBatches = checkedChoice('wholeBatches', options?.wholeBatches ?? false, [true, false]);
   const allowFollower = checkedChoice('allowFollower', options?.allowFollower ?? false, [true, false]);
-  const topicId = session.places.topicIdAt(ref, offset);
+  const topicId = session.fetchPositions.topicIdAt(ref, offset);
   const response = await session
     .call({
       method: LogServiceService.fetch,
@@ -66,7 +66,7 @@ export async function fetch(
         topicId,
         maxRecords,
         maxBytes,
-        maxWaitMs: Math.min(maxWaitMs, Math.max(0, Math.floor(timeoutMs) - ANSWER_MARGIN_MS)),
+        maxWaitMs: Math.min(maxWaitMs, Math.max(0, Math.floor(timeoutMs) - RESPONSE_MARGIN_MS)),
         format: session.smallFetches ? FetchFormat.RECORDS : FetchFormat.RECORD_BATCHES,
         allowFollower,
         anyCodec: true,
@@ -78,11 +78,11 @@ export async function fetch(
       optionNames: OPTIONS,
     })
     .catch((error: unknown) => {
-      session.places.failed([ref], error);
+      session.fetchPositions.failed([ref], error);
       throw error;
     });
   const result = toFetchResult(ref, response, offset, maxRecords, wholeBatches);
-  session.places.fetched(ref, result.nextOffset, response.topicId);
+  session.fetchPositions.fetched(ref, result.nextOffset, response.topicId);
   return result;
 }
 
@@ -112,16 +112,16 @@ function toFetchResult(
   }
   const records: ReadableRecord[] = [];
   const result = (nextOffset: number) => ({ records, highWatermark, logStartOffset, nextOffset });
-  const behindLast = (): number => (records.at(-1)?.offset ?? offset - 1) + 1;
+  const offsetAfterLast = (): number => (records.at(-1)?.offset ?? offset - 1) + 1;
   for (const batch of response.recordBatches) {
     try {
-      const most = wholeBatches ? Number.MAX_SAFE_INTEGER : maxRecords - records.length;
-      for (const record of recordsOf(ref, batch, offset, most)) records.push(record);
+      const limit = wholeBatches ? Number.MAX_SAFE_INTEGER : maxRecords - records.length;
+      for (const record of recordsOf(ref, batch, offset, limit)) records.push(record);
     } catch (error) {
       if (records.length === 0) throw error;
-      return result(behindLast());
+      return result(offsetAfterLast());
     }
-    if (records.length >= maxRecords) return result(behindLast());
+    if (records.length >= maxRecords) return result(offsetAfterLast());
   }
   return result(response.nextOffset);
 }

@@ -2,7 +2,7 @@
 import { LogServiceService } from '../../../gen/bellwether/v1/log_service.js';
 import type { Session } from '../routing/session.js';
 import type { CallOptions } from '../types/types.js';
-import type { ProducerIdentity } from '../types/types-producer.js';
+import type { ProducerIdentity } from '../types/producer.js';
 
 /**
  * Returns a unique producer ID and its epoch. Retrying after an unknown outcome is safe, because an unused ID costs

@@ -2,10 +2,10 @@
 import { PartitionServiceService } from '../../../gen/bellwether/v1/partition_service.js';
 import type { ExplainLeaderResponse } from '../../../gen/bellwether/v1/partition_service.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { checkRef, checkText } from '../base/checked-argument.js';
+import { checkRef, checkString } from '../base/checked-argument.js';
 import { checkedOption, checkNames } from '../base/checked-option.js';
 import { toChange, toExplanation } from '../base/convert-leadership.js';
-import type { FailoverFilter, LeaderExplanation, LeadershipChange } from '../types/leadership-types.js';
+import type { FailoverFilter, LeaderExplanation, LeadershipChange } from '../types/leadership.js';
 import type { Route } from '../network/retry.js';
 import type { Session } from '../routing/session.js';
 import type { CallOptions, PartitionRef } from '../types/types.js';
@@ -15,7 +15,7 @@ import { INT32_MAX } from '../../base/limits.js';
  * Timeout for the follow-up request to the leader, in milliseconds. If it expires, the first broker's response is
  * used.
  */
-const LEADER_ANSWER_MAX_MS = 1000;
+const LEADER_RESPONSE_TIMEOUT_MS = 1000;
 
 /** Sentinel that selects the broker's default limit. */
 const LIMIT_DEFAULT = 0;
@@ -30,7 +30,7 @@ export async function listFailovers(
   const { topic, partition, limit } = filter;
   if (limit !== undefined) checkedOption('limit', limit, 1, INT32_MAX);
   if (partition !== undefined) checkedOption('partition', partition, 0, INT32_MAX);
-  if (topic !== undefined) checkText('topic', topic);
+  if (topic !== undefined) checkString('topic', topic);
   if (topic === undefined && partition !== undefined) {
     throw new BellwetherError('INVALID_REQUEST', 'filtering by partition requires a topic', {
       metadata: { field: 'topic' },
@@ -59,13 +59,13 @@ export async function explainLeader(
 ): Promise<LeaderExplanation> {
   checkRef(ref);
   const deadlineMs = performance.now() + session.timeoutMs(options);
-  const answer = await explain(session, ref, session.leaderOf(ref, 'any'), options);
-  const leaderAnswered = answer.replicas.some(({ lagEntries }) => lagEntries !== undefined);
-  const remainingMs = Math.min(LEADER_ANSWER_MAX_MS, Math.floor(deadlineMs - performance.now()));
-  if (answer.leader === '' || leaderAnswered || remainingMs < 1) return toExplanation(answer);
-  session.cache.forget(ref); // The broker that responded is not the leader, so any cached entry is stale.
-  const ofLeader = explain(session, ref, session.leaderOf(ref), { timeoutMs: remainingMs });
-  return toExplanation(await ofLeader.catch(() => answer));
+  const response = await explain(session, ref, session.leaderOf(ref, 'any'), options);
+  const isFromLeader = response.replicas.some(({ lagEntries }) => lagEntries !== undefined);
+  const remainingMs = Math.min(LEADER_RESPONSE_TIMEOUT_MS, Math.floor(deadlineMs - performance.now()));
+  if (response.leader === '' || isFromLeader || remainingMs < 1) return toExplanation(response);
+  session.cache.invalidate(ref); // The broker that responded is not the leader, so any cached entry is stale.
+  const leaderResponse = explain(session, ref, session.leaderOf(ref), { timeoutMs: remainingMs });
+  return toExplanation(await leaderResponse.catch(() => response));
 }
 
 function explain(

@@ -1,16 +1,16 @@
 /** Calls that commit, fetch and delete consumer group offsets. */
 import { OffsetServiceService } from '../../../gen/bellwether/v1/offset_service.js';
-import { checkList, checkRef, checkText } from '../base/checked-argument.js';
+import { checkList, checkRef, checkString } from '../base/checked-argument.js';
 import { checkedChoice, checkedOption } from '../base/checked-option.js';
 import { metadata } from './partition.js';
 import type { Route } from '../network/retry.js';
 import type { Session } from '../routing/session.js';
 import type { CallOptions, CommittedOffset, PartitionRef } from '../types/types.js';
-import type { CommitOptions, DeleteGroupOptions, StoredOffset } from '../types/types-offsets.js';
+import type { CommitOptions, DeleteGroupOptions, StoredOffset } from '../types/offsets.js';
 import { INT32_MAX } from '../../base/limits.js';
 
 /** Maximum number of partitions in one request. */
-const PARTITIONS_A_CALL = 1_000;
+const PARTITIONS_PER_REQUEST_MAX = 1_000;
 
 /**
  * Commits offsets. A normal commit is idempotent because the last write wins. A generation claim is not idempotent.
@@ -21,7 +21,7 @@ export async function commitOffsets(
   offsets: readonly (CommittedOffset & { readonly topicId?: string | undefined })[],
   options: CommitOptions | undefined,
 ): Promise<void> {
-  checkText('group', group);
+  checkString('group', group);
   checkList('offsets', offsets);
   for (const [index, each] of offsets.entries()) {
     checkRef(each, `offsets[${index}]`);
@@ -35,7 +35,7 @@ export async function commitOffsets(
       topic,
       partition,
       offset,
-      topicId: topicId ?? session.places.topicIdAt({ topic, partition }, offset),
+      topicId: topicId ?? session.fetchPositions.topicIdAt({ topic, partition }, offset),
     };
   });
   const stored = session.call({
@@ -52,7 +52,7 @@ export async function commitOffsets(
     optionNames: { generation: true, claim: true },
   });
   await stored.catch((error: unknown) => {
-    session.places.failed(offsets, error);
+    session.fetchPositions.failed(offsets, error);
     throw error;
   });
 }
@@ -64,7 +64,7 @@ export async function fetchOffsets(
   partitions: readonly PartitionRef[],
   options: CallOptions | undefined,
 ): Promise<StoredOffset[]> {
-  checkText('group', group);
+  checkString('group', group);
   checkList('partitions', partitions);
   for (const [index, each] of partitions.entries()) checkRef(each, `partitions[${index}]`);
   const { offsets } = await session.call({
@@ -98,8 +98,8 @@ export async function storedOffsets(
     each.partitions.map(({ partition }) => ({ topic: each.topic, partition })),
   );
   const stored: StoredOffset[] = [];
-  for (let from = 0; from < refs.length; from += PARTITIONS_A_CALL) {
-    const page = refs.slice(from, from + PARTITIONS_A_CALL);
+  for (let from = 0; from < refs.length; from += PARTITIONS_PER_REQUEST_MAX) {
+    const page = refs.slice(from, from + PARTITIONS_PER_REQUEST_MAX);
     stored.push(...(await fetchOffsets(session, group, page, options)));
   }
   return stored;
@@ -115,10 +115,10 @@ export async function deleteGroup(
   options: DeleteGroupOptions | undefined,
 ): Promise<StoredOffset[]> {
   const { topic, ...callOptions } = options ?? {};
-  if (topic !== undefined) checkText('topic', topic);
+  if (topic !== undefined) checkString('topic', topic);
   const stored = await storedOffsets(session, group, topic, callOptions);
-  for (let from = 0; from < stored.length; from += PARTITIONS_A_CALL) {
-    const page = stored.slice(from, from + PARTITIONS_A_CALL);
+  for (let from = 0; from < stored.length; from += PARTITIONS_PER_REQUEST_MAX) {
+    const page = stored.slice(from, from + PARTITIONS_PER_REQUEST_MAX);
     await session.call({
       method: OffsetServiceService.deleteOffsets,
       request: () => ({

@@ -4,13 +4,13 @@
  */
 import { MetadataServiceService } from '../../../gen/bellwether/v1/metadata_service.js';
 import { PartitionServiceService } from '../../../gen/bellwether/v1/partition_service.js';
-import { checkRef, checkText, checkTexts } from '../base/checked-argument.js';
+import { checkRef, checkString, checkStrings } from '../base/checked-argument.js';
 import { checkedChoice, checkedOption, checkNames } from '../base/checked-option.js';
 import { toFailover, toPartitionLeader } from '../base/convert-leadership.js';
 import { toMetadata } from '../base/convert.js';
-import { LEADER_LOOK_UP_EXPECTED_MS } from '../routing/session.js';
+import { LEADER_LOOKUP_EXPECTED_MS } from '../routing/session.js';
 import type { Session } from '../routing/session.js';
-import type { FailoverResult, PartitionLeader } from '../types/leadership-types.js';
+import type { FailoverResult, PartitionLeader } from '../types/leadership.js';
 import type { CallOptions, ClusterMetadata, FailoverRequest } from '../types/types.js';
 import type { PartitionLeaderOptions, PartitionRef } from '../types/types.js';
 import { INT32_MAX } from '../../base/limits.js';
@@ -40,12 +40,12 @@ export async function partitionLeader(
     request: () => ({ topic: ref.topic, partition: ref.partition, linearizable }),
     effect: 'read',
     route: linearizable ? session.leaderOf(ref) : session.anyBroker(),
-    expectedMs: LEADER_LOOK_UP_EXPECTED_MS,
+    expectedMs: LEADER_LOOKUP_EXPECTED_MS,
     silentMs: 0,
     options,
     optionNames: { linearizable: true },
   });
-  session.cache.adopt(ref, { address: response.leaderAddress, term: response.term });
+  session.cache.updateIfNewer(ref, { address: response.leaderAddress, term: response.term });
   return toPartitionLeader(response);
 }
 
@@ -64,13 +64,13 @@ const FAILOVER_FIELDS = {
  *
  * @throws BellwetherError INVALID_REQUEST if an option has the wrong type or is out of range.
  */
-export function checkMove({
+export function checkTransferOptions({
   target,
   expectedTerm,
   maxBlockMs,
   dryRun = false,
 }: Pick<FailoverRequest, 'target' | 'expectedTerm' | 'maxBlockMs' | 'dryRun'>): void {
-  if (target !== undefined) checkText('target', target);
+  if (target !== undefined) checkString('target', target);
   if (expectedTerm !== undefined) checkedOption('expectedTerm', expectedTerm, 0, INT32_MAX);
   if (maxBlockMs !== undefined) checkedOption('maxBlockMs', maxBlockMs, 0, INT32_MAX);
   checkedChoice('dryRun', dryRun, [true, false]);
@@ -84,8 +84,8 @@ export async function partitionFailover(
 ): Promise<FailoverResult> {
   checkNames('partitionFailover', request, FAILOVER_FIELDS);
   checkRef(request, 'request');
-  checkText('failedLeader', request.failedLeader);
-  checkMove(request);
+  checkString('failedLeader', request.failedLeader);
+  checkTransferOptions(request);
   const { topic, partition, failedLeader, expectedTerm, target, maxBlockMs, dryRun = false } = request;
   const response = await session.call({
     method: PartitionServiceService.partitionFailover,
@@ -98,8 +98,8 @@ export async function partitionFailover(
   const result = toFailover(response);
   if (result.outcome === 'WOULD_MOVE') return result; // A dry run leaves the cached leader valid.
   const address = session.directory.addressOf(response.newLeader);
-  if (address === undefined) session.cache.forget(request);
-  else session.cache.adopt(request, { address, term: response.newTerm });
+  if (address === undefined) session.cache.invalidate(request);
+  else session.cache.updateIfNewer(request, { address, term: response.newTerm });
   return result;
 }
 
@@ -109,7 +109,7 @@ export async function metadata(
   topics: readonly string[],
   options: CallOptions | undefined,
 ): Promise<ClusterMetadata> {
-  checkTexts('topics', topics);
+  checkStrings('topics', topics);
   const response = await session.call({
     method: MetadataServiceService.metadata,
     request: () => ({ topics: [...topics] }),
@@ -118,11 +118,11 @@ export async function metadata(
     options,
   });
   const result = toMetadata(response);
-  session.directory.learn(result.brokers);
+  session.directory.setBrokers(result.brokers);
   for (const { topic, partitions } of result.topics) {
     for (const { partition, leader, term } of partitions) {
       const address = leader === undefined ? undefined : session.directory.addressOf(leader);
-      if (address !== undefined) session.cache.adopt({ topic, partition }, { address, term });
+      if (address !== undefined) session.cache.updateIfNewer({ topic, partition }, { address, term });
     }
   }
   return result;

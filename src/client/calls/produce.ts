@@ -3,7 +3,7 @@ import { LogServiceService } from '../../../gen/bellwether/v1/log_service.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { encodeRecordBatch } from '../../records/batch-encode.js';
 import { checkRef } from '../base/checked-argument.js';
-import { checkNames, shown } from '../base/checked-option.js';
+import { checkNames, formatValue } from '../base/checked-option.js';
 import { toWireAcks } from '../base/convert.js';
 import { toLogRecord } from '../records/outgoing.js';
 import type { Session } from '../routing/session.js';
@@ -20,7 +20,7 @@ export async function produce(
   checkRef(ref);
   const { topic, partition } = ref;
   const acks = toWireAcks(options?.acks ?? 'all');
-  const recordBatch = encoded(records);
+  const recordBatch = encodeBatch(records);
   const { baseOffset, term, recordCount } = await session.call({
     method: LogServiceService.produce,
     request: () => ({ topic, partition, acks, records: [], recordBatch }),
@@ -33,8 +33,8 @@ export async function produce(
 }
 
 /** @throws BellwetherError INVALID_REQUEST if the records cannot be encoded as a batch. */
-function encoded(records: readonly ProducerRecord[]): Uint8Array {
-  if (!Array.isArray(records)) throw invalid(`expected an array, got ${shown(records)}`, undefined);
+function encodeBatch(records: readonly ProducerRecord[]): Uint8Array {
+  if (!Array.isArray(records)) throw invalid(`expected an array, got ${formatValue(records)}`, undefined);
   if (records.length === 0) throw invalid('the array is empty', undefined);
   const nowMs = Date.now();
   try {
@@ -45,8 +45,8 @@ function encoded(records: readonly ProducerRecord[]): Uint8Array {
   }
 }
 
-function invalid(why: string, cause: unknown): BellwetherError {
-  return new BellwetherError('INVALID_REQUEST', `cannot send records: ${why}`, {
+function invalid(problem: string, cause: unknown): BellwetherError {
+  return new BellwetherError('INVALID_REQUEST', `cannot send records: ${problem}`, {
     metadata: { field: 'records' },
     cause,
   });

@@ -1,12 +1,12 @@
 /** Streams leader changes, and resumes on another broker if the serving broker fails. */
 import { PartitionServiceService } from '../../../gen/bellwether/v1/partition_service.js';
 import { fromServiceError } from '../../wire/status.js';
-import { checkTexts } from '../base/checked-argument.js';
+import { checkStrings } from '../base/checked-argument.js';
 import { checkedOption, checkNames } from '../base/checked-option.js';
 import { toChange } from '../base/convert-leadership.js';
-import type { LeadershipChange, WatchLeadershipOptions } from '../types/leadership-types.js';
+import type { LeadershipChange, WatchLeadershipOptions } from '../types/leadership.js';
 import type { Lifetime } from '../base/lifetime.js';
-import { maySendAgain, pauseMs } from '../network/retry-policy.js';
+import { canRetry, backoffMs } from '../network/retry-policy.js';
 import type { Session } from '../routing/session.js';
 import { WatchProgress } from './watch-progress.js';
 
@@ -38,7 +38,7 @@ export async function* watchLeadership(
   options: WatchLeadershipOptions = {},
 ): AsyncGenerator<LeadershipChange, void, undefined> {
   checkNames('watchLeadership', options, OPTIONS);
-  if (options.topics !== undefined) checkTexts('topics', options.topics);
+  if (options.topics !== undefined) checkStrings('topics', options.topics);
   const { afterSequence, signal } = options;
   if (afterSequence !== undefined) checkedOption('afterSequence', afterSequence, 0, Number.MAX_SAFE_INTEGER);
   const lifetime = session.beginLifetime(signal);
@@ -61,7 +61,7 @@ async function* changes(
   const progress = new WatchProgress(options.afterSequence);
   const route = session.anyBroker();
   /** Number of consecutive streams that failed before delivering a change. */
-  let barren = 0;
+  let emptyStreams = 0;
   for (let streams = 0; !lifetime.closed; streams += 1) {
     const { stream, first } = await session.openStream(lifetime, {
       method: PartitionServiceService.watchLeadership,
@@ -69,13 +69,13 @@ async function* changes(
       route,
       options: timeoutMs === undefined ? undefined : { timeoutMs },
     });
-    barren += 1;
+    emptyStreams += 1;
     try {
       let change = progress.begin(first);
       if (streams === 0) onStart?.(progress.sequence ?? 0, first.lastSequence);
       for (;;) {
         if (change !== undefined) {
-          barren = 0;
+          emptyStreams = 0;
           yield toChange(change);
         }
         change = progress.take(await stream.next());
@@ -83,11 +83,11 @@ async function* changes(
     } catch (error) {
       const failure = fromServiceError(error);
       route.failed(stream.address, failure);
-      if (!maySendAgain(failure, 'read')) throw failure;
+      if (!canRetry(failure, 'read')) throw failure;
     } finally {
       stream.close();
     }
     // The first reconnect skips the backoff, because another broker is probably available.
-    if (barren > 1) await lifetime.sleep(pauseMs(barren - 2, Math.random()));
+    if (emptyStreams > 1) await lifetime.sleep(backoffMs(emptyStreams - 2, Math.random()));
   }
 }

@@ -52,8 +52,8 @@ export class WatchProgress {
       if (!hasFirstWrite) this.#awaitFirstWrite(sequence);
       return change;
     }
-    const isNews = hasFirstWrite && this.#firstWritesAwaited.delete(sequence);
-    return isNews ? change : undefined;
+    const isUpdate = hasFirstWrite && this.#firstWritesAwaited.delete(sequence);
+    return isUpdate ? change : undefined;
   }
 
   #awaitFirstWrite(sequence: number): void {

@@ -1,9 +1,9 @@
 /** The consumer: hands out what its feeds bring, in turn, and keeps track of what was handed out and handled. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { checkList, checkRef } from '../base/checked-argument.js';
-import { checkedChoice, checkedOption, checkNames, shown } from '../base/checked-option.js';
-import { invalid, PARTITIONS_MAX, startOver, tracksOf } from './consumer-tracks.js';
-import type { Track } from './consumer-tracks.js';
+import { checkedChoice, checkedOption, checkNames, formatValue } from '../base/checked-option.js';
+import { invalid, PARTITIONS_MAX, resetPartitionState, createPartitionStates } from './partition-state.js';
+import type { PartitionState } from './partition-state.js';
 import { restOf } from '../records/consumed-batch.js';
 import { GroupMember } from './group-member.js';
 import { Iteration } from './iteration.js';
@@ -23,19 +23,19 @@ import type {
   MessageHandler,
   PartitionRecord,
   StartPosition,
-} from '../types/types-consumer.js';
-import type { PartitionRef } from '../types/types-base.js';
-import type { ReadableRecord } from '../types/types-records.js';
+} from '../types/consumer.js';
+import type { PartitionRef } from '../types/base.js';
+import type { ReadableRecord } from '../types/records.js';
 
 /** How often streams that are silent are looked at, and after how long of that others are asked who leads, in ms. */
-const LOOK_MS = 500;
+const IDLE_CHECK_INTERVAL_MS = 500;
 const SILENT_MS_MAX = 1000;
 
 /** Longest pause between two such questions about one partition, in milliseconds. */
-const ASK_PAUSE_MS_MAX = 5000;
+const PROBE_INTERVAL_MS_MAX = 5000;
 
 /** How long the first record of a consumer may wait until it is known where all of its partitions begin, in milliseconds. */
-const BEGIN_MS_MAX = 1000;
+const START_POSITION_WAIT_MS_MAX = 1000;
 
 /** How long the last automatic commit may hold up the end of an iteration, in milliseconds. */
 const LAST_COMMIT_MS_MAX = 2000;
@@ -56,18 +56,18 @@ const OPTIONS = {
   timeoutMs: true,
 } as const;
 
-interface HandedOut {
-  readonly track: Track;
+interface DeliveredBatch {
+  readonly track: PartitionState;
   readonly batch: ConsumedBatch;
 }
 
 /** How many partitions are handled at once. @throws BellwetherError INVALID_REQUEST when a handler or its options are none. */
 export function checkedHandler(handler: unknown, options: HandlerOptions = {}): number {
   if (typeof handler !== 'function')
-    throw invalid(`handler must be a function, got ${shown(handler)}`, 'handler');
+    throw invalid(`handler must be a function, got ${formatValue(handler)}`, 'handler');
   checkNames('a handler', options, { partitionsConsumedConcurrently: true });
-  const { partitionsConsumedConcurrently: atOnce = 1 } = options;
-  return checkedOption('partitionsConsumedConcurrently', atOnce, 1, PARTITIONS_MAX);
+  const { partitionsConsumedConcurrently: concurrency = 1 } = options;
+  return checkedOption('partitionsConsumedConcurrently', concurrency, 1, PARTITIONS_MAX);
 }
 
 /** @throws BellwetherError INVALID_REQUEST when an option is unknown or out of its bounds. */
@@ -80,16 +80,16 @@ class StreamConsumer implements Consumer {
   readonly #session: Session;
   readonly #options: ConsumerOptions;
   readonly #iteration: Iteration;
-  readonly #tracks: ReadonlyMap<string, Track>;
+  readonly #partitions: ReadonlyMap<string, PartitionState>;
   readonly #feedBytesMax: number;
   readonly #maxBytes: number;
   readonly #timeoutMs: number;
   readonly #member: GroupMember | undefined;
   #context: FeedContext | undefined;
   /** What handlers are at: one batch of each partition at most. */
-  readonly #underWay = new Map<Track, Promise<void>>();
+  readonly #runningHandlers = new Map<PartitionState, Promise<void>>();
   /** Where the search for the next batch begins. */
-  #turn = 0;
+  #roundRobinIndex = 0;
   #wake: (() => void) | undefined;
   #commitFailure: BellwetherError | undefined;
 
@@ -98,9 +98,10 @@ class StreamConsumer implements Consumer {
     this.#session = session;
     this.#options = options;
     this.#iteration = new Iteration(session, options.signal);
-    this.#tracks = tracksOf(partitions, group);
-    const share = checkedOption('prefetchBytes', prefetchBytes, 64 * KIB, 1024 * MIB) / partitions.length;
-    this.#feedBytesMax = Math.max(1, Math.floor(share));
+    this.#partitions = createPartitionStates(partitions, group);
+    const bytesPerPartition =
+      checkedOption('prefetchBytes', prefetchBytes, 64 * KIB, 1024 * MIB) / partitions.length;
+    this.#feedBytesMax = Math.max(1, Math.floor(bytesPerPartition));
     this.#maxBytes = checkedOption('maxBytes', maxBytes, 1, 2 * MIB);
     this.#timeoutMs = checkedTimeoutMs(options.timeoutMs ?? 60_000);
     checkedChoice('untilEnd', options.untilEnd ?? false, [true, false]);
@@ -108,7 +109,7 @@ class StreamConsumer implements Consumer {
     this.#member =
       group === undefined
         ? undefined
-        : new GroupMember(session, group, this.#tracks, { ...options, timeoutMs: this.#timeoutMs });
+        : new GroupMember(session, group, this.#partitions, { ...options, timeoutMs: this.#timeoutMs });
     if (options.generation !== undefined) this.#memberOf();
     if (options.autoCommitIntervalMs === undefined) return;
     checkedOption('autoCommitIntervalMs', options.autoCommitIntervalMs, 10, TIMEOUT_MAX_MS);
@@ -120,7 +121,7 @@ class StreamConsumer implements Consumer {
   }
 
   async *batches(): AsyncGenerator<ConsumedBatch, void, undefined> {
-    for await (const { track, batch } of this.#handOut()) {
+    for await (const { track, batch } of this.#deliver()) {
       track.position = batch.nextOffset;
       yield batch;
       if (track.position === batch.nextOffset) track.handled = batch.nextOffset;
@@ -128,7 +129,7 @@ class StreamConsumer implements Consumer {
   }
 
   async *records(): AsyncGenerator<PartitionRecord & ReadableRecord, void, undefined> {
-    for await (const next of this.#handOut()) {
+    for await (const next of this.#deliver()) {
       for (const record of this.#recordsOf(next)) {
         next.track.position = record.offset + 1;
         yield record;
@@ -137,15 +138,15 @@ class StreamConsumer implements Consumer {
   }
 
   async eachMessage(handler: MessageHandler, options?: HandlerOptions): Promise<void> {
-    const atOnce = checkedHandler(handler, options);
-    return this.#handle(atOnce, async (next) => {
+    const concurrency = checkedHandler(handler, options);
+    return this.#handle(concurrency, async (next) => {
       for (const record of this.#recordsOf(next)) await handler(record);
     });
   }
 
   async eachBatch(handler: BatchHandler, options?: HandlerOptions): Promise<void> {
-    const atOnce = checkedHandler(handler, options);
-    return this.#handle(atOnce, async ({ track, batch }) => {
+    const concurrency = checkedHandler(handler, options);
+    return this.#handle(concurrency, async ({ track, batch }) => {
       const { feed } = track;
       await handler(batch);
       if (track.feed === feed) track.position = track.handled = batch.nextOffset;
@@ -180,7 +181,7 @@ class StreamConsumer implements Consumer {
 
   position(ref: PartitionRef): number | undefined {
     const { position, feed } = this.#of(ref);
-    return position ?? feed?.beginsAt;
+    return position ?? feed?.startOffset;
   }
 
   lag(ref: PartitionRef): number | undefined {
@@ -200,7 +201,10 @@ class StreamConsumer implements Consumer {
   }
 
   /** The records of a batch, each of which is handled once the next one is asked for. */
-  *#recordsOf({ track, batch }: HandedOut): Generator<PartitionRecord & ReadableRecord, void, undefined> {
+  *#recordsOf({
+    track,
+    batch,
+  }: DeliveredBatch): Generator<PartitionRecord & ReadableRecord, void, undefined> {
     const { feed } = track;
     const records = batch.records();
     for (const [index, record] of records.entries()) {
@@ -214,20 +218,20 @@ class StreamConsumer implements Consumer {
   }
 
   /** Has batches handled, one of each partition at a time. The first failure ends it, once the others under way are done. */
-  async #handle(atOnce: number, work: (next: HandedOut) => Promise<void>): Promise<void> {
+  async #handle(concurrency: number, work: (next: DeliveredBatch) => Promise<void>): Promise<void> {
     const failures: unknown[] = [];
     try {
-      for await (const next of this.#handOut(atOnce)) {
+      for await (const next of this.#deliver(concurrency)) {
         const handled = work(next)
           .catch((error: unknown) => {
             failures.push(error);
             this.#context?.lifetime.close();
           })
           .finally(() => {
-            this.#underWay.delete(next.track);
+            this.#runningHandlers.delete(next.track);
             this.#wake?.();
           });
-        this.#underWay.set(next.track, handled);
+        this.#runningHandlers.set(next.track, handled);
       }
     } catch (error) {
       failures.push(error);
@@ -236,18 +240,18 @@ class StreamConsumer implements Consumer {
   }
 
   /** One iteration: from the first `next()` to the end of the loop. Gives nothing while `atOnce` handlers are under way. */
-  async *#handOut(atOnce = 1): AsyncGenerator<HandedOut, void, undefined> {
+  async *#deliver(concurrency = 1): AsyncGenerator<DeliveredBatch, void, undefined> {
     const lifetime = this.#iteration.begin();
     lifetime.onClose(() => this.#wake?.());
     this.#begin(lifetime);
     try {
       const context = await this.#startFeeds(lifetime);
-      await this.#haveBegun(lifetime);
+      await this.#awaitStartOffsets(lifetime);
       while (!lifetime.closed) {
         if (this.#commitFailure !== undefined) throw this.#commitFailure;
-        const next = this.#underWay.size < atOnce ? this.#next() : undefined;
+        const next = this.#runningHandlers.size < concurrency ? this.#next() : undefined;
         if (next !== undefined) yield next;
-        else if (this.#underWay.size === 0 && this.#isAtEnd()) break;
+        else if (this.#runningHandlers.size === 0 && this.#isAtEnd()) break;
         else await this.#change();
         if (this.#context !== context) break;
       }
@@ -269,7 +273,7 @@ class StreamConsumer implements Consumer {
       timeoutMs: this.#timeoutMs,
       onChange: () => this.#wake?.(),
     };
-    lifetime.every(LOOK_MS, () => this.#look());
+    lifetime.every(IDLE_CHECK_INTERVAL_MS, () => this.#checkIdleStreams());
     const { autoCommitIntervalMs } = this.#options;
     if (autoCommitIntervalMs === undefined) return;
     lifetime.every(autoCommitIntervalMs, () => void this.#autoCommit(undefined));
@@ -278,16 +282,16 @@ class StreamConsumer implements Consumer {
   async #startFeeds(lifetime: Lifetime): Promise<FeedContext | undefined> {
     const context = this.#context;
     await this.#member?.join(lifetime);
-    if (context !== undefined) for (const track of this.#tracks.values()) this.#feed(track, context);
+    if (context !== undefined) for (const track of this.#partitions.values()) this.#feed(track, context);
     return context;
   }
 
-  #feed(track: Track, context: FeedContext): void {
+  #feed(track: PartitionState, context: FeedContext): void {
     track.feed = new PartitionFeed(context, track, track.position ?? this.#startOf(track));
     void track.feed.run();
   }
 
-  #startOf({ from }: Track): Exclude<StartPosition, 'committed'> {
+  #startOf({ from }: PartitionState): Exclude<StartPosition, 'committed'> {
     return from === 'committed' ? (this.#options.fallback ?? 'earliest') : from;
   }
 
@@ -295,17 +299,18 @@ class StreamConsumer implements Consumer {
    * True where a later look-up could begin behind records that this consumer should have read: the place where it began
    * is kept then, and 'latest' is the same moment in all partitions.
    */
-  #keepsBeginning(track: Track): boolean {
+  #pinsStartOffset(track: PartitionState): boolean {
     const start = this.#startOf(track);
     return track.position === undefined && start !== 'earliest' && typeof start !== 'number';
   }
 
   /** Waits until brokers have said where the partitions begin, so that leaving the loop at once forgets none. */
-  async #haveBegun(lifetime: Lifetime): Promise<void> {
-    const open = [...this.#tracks.values()].filter((track) => this.#keepsBeginning(track));
-    const isOpen = ({ feed }: Track) => feed !== undefined && feed.beginsAt === undefined && !feed.error;
+  async #awaitStartOffsets(lifetime: Lifetime): Promise<void> {
+    const open = [...this.#partitions.values()].filter((track) => this.#pinsStartOffset(track));
+    const isOpen = ({ feed }: PartitionState) =>
+      feed !== undefined && feed.startOffset === undefined && !feed.error;
     let isLate = false;
-    const forget = lifetime.after(BEGIN_MS_MAX, () => {
+    const forget = lifetime.after(START_POSITION_WAIT_MS_MAX, () => {
       isLate = true;
       this.#wake?.();
     });
@@ -314,26 +319,26 @@ class StreamConsumer implements Consumer {
   }
 
   /** The next batch of a partition whose turn it is. @throws BellwetherError of one that cannot go on */
-  #next(): HandedOut | undefined {
-    const tracks = [...this.#tracks.values()];
+  #next(): DeliveredBatch | undefined {
+    const tracks = [...this.#partitions.values()];
     for (let nth = 0; nth < tracks.length; nth += 1) {
-      const track = tracks[(this.#turn + nth) % tracks.length];
-      if (track?.feed === undefined || track.isPaused || this.#underWay.has(track)) continue;
+      const track = tracks[(this.#roundRobinIndex + nth) % tracks.length];
+      if (track?.feed === undefined || track.isPaused || this.#runningHandlers.has(track)) continue;
       const batch = track.feed.take();
       if (batch !== undefined) {
-        this.#turn = (this.#turn + nth + 1) % tracks.length;
+        this.#roundRobinIndex = (this.#roundRobinIndex + nth + 1) % tracks.length;
         return { track, batch };
       }
       const { error } = track.feed;
       if (error?.reason === 'UNKNOWN_TOPIC_ID' || error?.reason === 'UNKNOWN_TOPIC_OR_PARTITION')
-        startOver(track);
+        resetPartitionState(track);
       if (error !== undefined) throw error;
     }
     return undefined;
   }
 
   #isAtEnd(): boolean {
-    return [...this.#tracks.values()].every(({ feed }) => feed?.isAtEnd === true && !feed.hasBatch);
+    return [...this.#partitions.values()].every(({ feed }) => feed?.isAtEnd === true && !feed.hasBatch);
   }
 
   #change(): Promise<void> {
@@ -347,10 +352,10 @@ class StreamConsumer implements Consumer {
 
   async #end(lifetime: Lifetime): Promise<void> {
     lifetime.close();
-    await Promise.all(this.#underWay.values());
-    for (const track of this.#tracks.values()) {
+    await Promise.all(this.#runningHandlers.values());
+    for (const track of this.#partitions.values()) {
       const hasFailed = track.feed?.error !== undefined;
-      if (!hasFailed && this.#keepsBeginning(track)) track.position = track.feed?.beginsAt;
+      if (!hasFailed && this.#pinsStartOffset(track)) track.position = track.feed?.startOffset;
       track.feed?.close();
       track.feed = undefined;
     }
@@ -359,9 +364,10 @@ class StreamConsumer implements Consumer {
     this.#iteration.end();
   }
 
-  #look(): void {
+  #checkIdleStreams(): void {
     const nowMs = performance.now();
-    for (const { feed } of this.#tracks.values()) void feed?.look(nowMs, SILENT_MS_MAX, ASK_PAUSE_MS_MAX);
+    for (const { feed } of this.#partitions.values())
+      void feed?.probeIfIdle(nowMs, SILENT_MS_MAX, PROBE_INTERVAL_MS_MAX);
   }
 
   async #autoCommit(timeoutMs: number | undefined): Promise<void> {
@@ -375,22 +381,22 @@ class StreamConsumer implements Consumer {
     }
   }
 
-  #uncommitted(offsetOf: (track: Track) => number | undefined) {
-    return [...this.#tracks.values()].flatMap((track) => {
+  #uncommitted(offsetOf: (track: PartitionState) => number | undefined) {
+    return [...this.#partitions.values()].flatMap((track) => {
       const offset = offsetOf(track);
       return offset === undefined || offset === track.committed ? [] : [{ ...track.ref, offset }];
     });
   }
 
   /** All of them, or none. */
-  #all(partitions: readonly PartitionRef[]): Track[] {
+  #all(partitions: readonly PartitionRef[]): PartitionState[] {
     checkList('partitions', partitions);
     return partitions.map((ref) => this.#of(ref));
   }
 
-  #of(ref: PartitionRef): Track {
+  #of(ref: PartitionRef): PartitionState {
     checkRef(ref);
-    const track = this.#tracks.get(partitionName(ref));
+    const track = this.#partitions.get(partitionName(ref));
     if (track === undefined)
       throw invalid(`partition ${partitionName(ref)} is not assigned to this consumer`, 'partition');
     return track;

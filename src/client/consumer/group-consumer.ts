@@ -4,15 +4,15 @@
  */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Reason } from '../../errors/bellwether-error.js';
-import { checkText } from '../base/checked-argument.js';
+import { checkString } from '../base/checked-argument.js';
 import { checkNames } from '../base/checked-option.js';
 import { checkedHandler, createConsumer } from './consumer.js';
-import { invalid } from './consumer-tracks.js';
-import { type Share, sharesOf } from './group-shares.js';
+import { invalid } from './partition-state.js';
+import { type Assignment, assignmentsOf } from './group-assignments.js';
 import { Iteration } from './iteration.js';
 import type { Lifetime } from '../base/lifetime.js';
 import type { Session } from '../routing/session.js';
-import type { CommittedOffset, PartitionRef } from '../types/types-base.js';
+import type { CommittedOffset, PartitionRef } from '../types/base.js';
 import type {
   BatchHandler,
   ConsumedBatch,
@@ -21,18 +21,21 @@ import type {
   HandlerOptions,
   MessageHandler,
   PartitionRecord,
-} from '../types/types-consumer.js';
-import type { ReadableRecord } from '../types/types-records.js';
-import { WantedTopics } from './wanted-topics.js';
+} from '../types/consumer.js';
+import type { ReadableRecord } from '../types/records.js';
+import { Subscription } from './subscription.js';
 
 const AUTO_COMMIT_MS = 1_000;
 
 /** How long a member has no partitions before it is said that a topic of its group is missing, in milliseconds. */
-const IDLE_TELL_MS = 1_000;
+const MISSING_TOPIC_REPORT_MS = 1_000;
 
 /** Pause before a member whose topic is gone asks for its next share, in milliseconds: the coordinator may not know yet. */
-const GONE_PAUSE_MS = 100;
-const GONE: ReadonlySet<Reason> = new Set<Reason>(['UNKNOWN_TOPIC_OR_PARTITION', 'UNKNOWN_TOPIC_ID']);
+const UNKNOWN_TOPIC_BACKOFF_MS = 100;
+const UNKNOWN_TOPIC_REASONS: ReadonlySet<Reason> = new Set<Reason>([
+  'UNKNOWN_TOPIC_OR_PARTITION',
+  'UNKNOWN_TOPIC_ID',
+]);
 
 const OPTIONS = {
   topics: true,
@@ -50,14 +53,14 @@ const OPTIONS = {
 /** @throws BellwetherError INVALID_REQUEST when an option is unknown or out of its bounds. */
 export function createGroupConsumer(session: Session, options: GroupConsumerOptions): Consumer {
   checkNames('consumer', options, OPTIONS);
-  checkText('group', options.group);
+  checkString('group', options.group);
   return new GroupConsumer(session, options);
 }
 
 class GroupConsumer implements Consumer {
   readonly #session: Session;
   readonly #options: GroupConsumerOptions;
-  readonly #topics: WantedTopics;
+  readonly #subscription: Subscription;
   readonly #iteration: Iteration;
   /** Reads the present share. */
   #reader: Consumer | undefined;
@@ -65,7 +68,7 @@ class GroupConsumer implements Consumer {
   constructor(session: Session, options: GroupConsumerOptions) {
     this.#session = session;
     this.#options = options;
-    this.#topics = new WantedTopics(session, options.topics);
+    this.#subscription = new Subscription(session, options.topics);
     this.#iteration = new Iteration(session, options.signal);
   }
 
@@ -100,30 +103,30 @@ class GroupConsumer implements Consumer {
   }
 
   pause(partitions: readonly PartitionRef[]): void {
-    this.#present().pause(partitions);
+    this.#activeReader().pause(partitions);
   }
 
   resume(partitions: readonly PartitionRef[]): void {
-    this.#present().resume(partitions);
+    this.#activeReader().resume(partitions);
   }
 
   seek(partition: PartitionRef, offset: number): void {
-    this.#present().seek(partition, offset);
+    this.#activeReader().seek(partition, offset);
   }
 
   position(partition: PartitionRef): number | undefined {
-    return this.#present().position(partition);
+    return this.#activeReader().position(partition);
   }
 
   lag(partition: PartitionRef): number | undefined {
-    return this.#present().lag(partition);
+    return this.#activeReader().lag(partition);
   }
 
   commit(offsets?: readonly CommittedOffset[]): Promise<void> {
-    return this.#present().commit(offsets);
+    return this.#activeReader().commit(offsets);
   }
 
-  #present(): Consumer {
+  #activeReader(): Consumer {
     if (this.#reader !== undefined) return this.#reader;
     throw invalid('this group member currently has no assigned partitions', 'partitions');
   }
@@ -133,15 +136,19 @@ class GroupConsumer implements Consumer {
     const { group, timeoutMs } = this.#options;
     const options = timeoutMs === undefined ? undefined : { timeoutMs };
     try {
-      const shares = sharesOf(this.#session, { group, topics: this.#topics, options }, lifetime);
-      for await (const share of shares) yield* this.#readShare(share, lifetime, readFrom);
+      const assignments = assignmentsOf(
+        this.#session,
+        { group, topics: this.#subscription, options },
+        lifetime,
+      );
+      for await (const assignment of assignments) yield* this.#readAssignment(assignment, lifetime, readFrom);
     } finally {
       this.#iteration.end();
     }
   }
 
-  async *#readShare<T>(
-    { generation, partitions, over }: Share,
+  async *#readAssignment<T>(
+    { generation, partitions, revoked }: Assignment,
     lifetime: Lifetime,
     readFrom: (reader: Consumer) => AsyncIterable<T>,
   ): AsyncGenerator<T, void, undefined> {
@@ -155,18 +162,18 @@ class GroupConsumer implements Consumer {
     onAssigned?.(partitions);
     try {
       if (partitions.length === 0) {
-        const forget = lifetime.after(IDLE_TELL_MS, () => void this.#tellOfMissing());
-        await ended(over);
+        const forget = lifetime.after(MISSING_TOPIC_REPORT_MS, () => void this.#reportMissingTopics());
+        await ended(revoked);
         forget();
         return;
       }
-      const options = { ...rest, partitions, generation, autoCommitIntervalMs, signal: over };
+      const options = { ...rest, partitions, generation, autoCommitIntervalMs, signal: revoked };
       this.#reader = createConsumer(this.#session, options);
       yield* readFrom(this.#reader);
     } catch (error) {
       if (!(error instanceof BellwetherError)) throw error;
       // Others have these partitions by now, or nobody: this member comes back for its next share.
-      if (GONE.has(error.reason)) await lifetime.sleep(GONE_PAUSE_MS);
+      if (UNKNOWN_TOPIC_REASONS.has(error.reason)) await lifetime.sleep(UNKNOWN_TOPIC_BACKOFF_MS);
       else if (error.reason !== 'FENCED_GENERATION') throw error;
     } finally {
       this.#reader = undefined;
@@ -175,13 +182,13 @@ class GroupConsumer implements Consumer {
   }
 
   /** A name that is misspelt would be waited for in silence. */
-  async #tellOfMissing(): Promise<void> {
-    const missing = await this.#topics.missing().catch(() => []);
+  async #reportMissingTopics(): Promise<void> {
+    const missing = await this.#subscription.missing().catch(() => []);
     if (missing.length === 0) return;
     const topic = missing.join(', ');
     const message = `group ${this.#options.group} has no assigned partitions: waiting for topic ${topic}, which does not exist`;
     const error = new BellwetherError('UNKNOWN_TOPIC_OR_PARTITION', message, { metadata: { topic } });
-    this.#session.retried(error, IDLE_TELL_MS);
+    this.#session.retried(error, MISSING_TOPIC_REPORT_MS);
   }
 
   /** Has each share handled. What a handler throws ends it, and is no error of the consumer's own. */
@@ -198,7 +205,7 @@ class GroupConsumer implements Consumer {
     };
     try {
       // All is handled within: there is nothing to take.
-      await this.#read((reader) => nothingBut(handle(reader, watched))).next();
+      await this.#read((reader) => emptyIterableUntil(handle(reader, watched))).next();
     } catch (error) {
       throw error instanceof HandlerFailure ? error.cause : error;
     }
@@ -212,7 +219,7 @@ class HandlerFailure extends Error {
 }
 
 /** Gives nothing, and ends with `work`. */
-function nothingBut(work: Promise<void>): AsyncIterable<never> {
+function emptyIterableUntil(work: Promise<void>): AsyncIterable<never> {
   const next = async (): Promise<IteratorReturnResult<undefined>> => {
     await work;
     return { done: true, value: undefined };

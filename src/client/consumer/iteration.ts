@@ -1,5 +1,5 @@
 /** The one iteration that a consumer may have at a time, and its end. */
-import { invalid } from './consumer-tracks.js';
+import { invalid } from './partition-state.js';
 import { closedError } from '../base/lifetime.js';
 import type { Lifetime } from '../base/lifetime.js';
 import type { Session } from '../routing/session.js';

@@ -12,11 +12,11 @@ import type { BellwetherError } from '../../errors/bellwether-error.js';
 import { fromServiceError } from '../../wire/status.js';
 import { consumedBatch } from '../records/consumed-batch.js';
 import type { Lifetime } from '../base/lifetime.js';
-import { maySendAgain, pauseMs } from '../network/retry-policy.js';
+import { canRetry, backoffMs } from '../network/retry-policy.js';
 import type { ServerStream } from '../network/server-stream.js';
 import type { Session } from '../routing/session.js';
-import type { ConsumedBatch, StartPosition } from '../types/types-consumer.js';
-import type { PartitionRef } from '../types/types-base.js';
+import type { ConsumedBatch, StartPosition } from '../types/consumer.js';
+import type { PartitionRef } from '../types/base.js';
 
 /** What the feeds of one consumer share. */
 export interface FeedContext {
@@ -50,7 +50,7 @@ export class PartitionFeed {
   isAtEnd = false;
   highWatermark: number | undefined;
   /** The first offset that it fetches; undefined until a broker has said so. */
-  beginsAt: number | undefined;
+  startOffset: number | undefined;
   readonly #context: FeedContext;
   readonly #topic: FeedTopic;
   readonly #lifetime: Lifetime;
@@ -58,9 +58,9 @@ export class PartitionFeed {
   #endOffset: number | undefined;
   #fetched: Fetched[] = [];
   #bytes = 0;
-  #onRoom: (() => void) | undefined;
+  #onBufferSpace: (() => void) | undefined;
   #stream: { readonly call: ServerStream<ConsumeResponse>; readonly term: number } | undefined;
-  #heardMs = 0;
+  #lastResponseMs = 0;
   #probeMs = 0;
 
   constructor(context: FeedContext, topic: FeedTopic, start: Exclude<StartPosition, 'committed'>) {
@@ -80,7 +80,7 @@ export class PartitionFeed {
     const fetched = this.#fetched.shift();
     if (fetched === undefined) return undefined;
     this.#bytes -= fetched.bytes;
-    if (this.#bytes < this.#context.bytesMax) this.#onRoom?.();
+    if (this.#bytes < this.#context.bytesMax) this.#onBufferSpace?.();
     return fetched.batch;
   }
 
@@ -92,7 +92,7 @@ export class PartitionFeed {
   close(): void {
     this.#fetched = [];
     this.#lifetime.close();
-    this.#onRoom?.();
+    this.#onBufferSpace?.();
   }
 
   /** Fetches until the end. Never rejects: see `error`. */
@@ -106,12 +106,12 @@ export class PartitionFeed {
   }
 
   /** Asks others who leads, when the one that does has been silent for long; and goes to the leader that they name. */
-  async look(nowMs: number, silentMsMax: number, pauseMsMax: number): Promise<void> {
+  async probeIfIdle(nowMs: number, silentMsMax: number, pauseMsMax: number): Promise<void> {
     const stream = this.#stream;
-    if (stream === undefined || nowMs - this.#heardMs < silentMsMax || nowMs < this.#probeMs) return;
-    this.#probeMs = nowMs + Math.min(pauseMsMax, Math.max(silentMsMax, (nowMs - this.#heardMs) / 2));
+    if (stream === undefined || nowMs - this.#lastResponseMs < silentMsMax || nowMs < this.#probeMs) return;
+    this.#probeMs = nowMs + Math.min(pauseMsMax, Math.max(silentMsMax, (nowMs - this.#lastResponseMs) / 2));
     const { address } = stream.call;
-    const news = await this.#context.session.probe.ask(this.ref, address);
+    const news = await this.#context.session.probe.findLeader(this.ref, address);
     if (news === undefined || news.leader.term <= stream.term || news.leader.address === address) return;
     if (this.#stream === stream) stream.call.close();
   }
@@ -120,7 +120,7 @@ export class PartitionFeed {
     const { session, timeoutMs } = this.#context;
     const route = session.leaderOf(this.ref);
     /** Streams in a row that broke before they brought anything. */
-    let barren = 0;
+    let emptyStreams = 0;
     while (!this.#lifetime.closed && !this.isAtEnd) {
       const { stream: call, first } = await session.openStream(this.#lifetime, {
         method: LogServiceService.consume,
@@ -128,25 +128,25 @@ export class PartitionFeed {
         route,
         options: { timeoutMs },
       });
-      barren += 1;
-      this.#stream = { call, term: route.asked?.term ?? 0 };
+      emptyStreams += 1;
+      this.#stream = { call, term: route.target?.term ?? 0 };
       try {
         this.#begin(first);
         while (!this.isAtEnd) {
-          await this.#room();
+          await this.#awaitBufferSpace();
           if (this.#lifetime.closed) return;
-          if (this.#receive(await call.next())) barren = 0;
+          if (this.#receive(await call.next())) emptyStreams = 0;
         }
       } catch (error) {
         const failure = fromServiceError(error);
         route.failed(call.address, failure);
-        if (!maySendAgain(failure, 'read')) throw failure;
+        if (!canRetry(failure, 'read')) throw failure;
       } finally {
         this.#stream = undefined;
         call.close();
       }
       // The first time at once: another broker leads by now, or will in a moment.
-      if (barren > 1) await this.#lifetime.sleep(pauseMs(barren - 2, Math.random()));
+      if (emptyStreams > 1) await this.#lifetime.sleep(backoffMs(emptyStreams - 2, Math.random()));
     }
   }
 
@@ -173,14 +173,14 @@ export class PartitionFeed {
   /** The first message says where the stream begins, whatever was asked for. */
   #begin(first: ConsumeResponse): void {
     if (this.#context.untilEnd) this.#endOffset ??= first.highWatermark;
-    this.beginsAt ??= first.nextOffset;
+    this.startOffset ??= first.nextOffset;
     if (first.topicId !== '') this.#topic.topicId = first.topicId;
     this.#receive(first);
   }
 
   /** True when there was anything in it. */
   #receive(response: ConsumeResponse): boolean {
-    this.#heardMs = performance.now();
+    this.#lastResponseMs = performance.now();
     this.highWatermark = response.highWatermark;
     for (const bytes of response.recordBatches) {
       const batch = consumedBatch(this.ref, bytes, this.#next, response);
@@ -196,13 +196,13 @@ export class PartitionFeed {
   }
 
   /** Resolves once more may be held. */
-  async #room(): Promise<void> {
+  async #awaitBufferSpace(): Promise<void> {
     if (this.#bytes < this.#context.bytesMax) return;
     await new Promise<void>((resolve) => {
-      this.#onRoom = resolve;
+      this.#onBufferSpace = resolve;
     });
-    this.#onRoom = undefined;
-    this.#heardMs = performance.now(); // Nobody listened meanwhile.
+    this.#onBufferSpace = undefined;
+    this.#lastResponseMs = performance.now(); // Nobody listened meanwhile.
   }
 }
 

@@ -5,7 +5,7 @@ import type { Effect } from './retry-policy.js';
 import type { PartitionRef } from '../types/types.js';
 
 /** Broker and partition to which an attempt is sent. */
-export interface Asked {
+export interface AttemptTarget {
   readonly ref: PartitionRef;
   readonly address: string;
   /** Term in which the broker is believed to be the leader. Undefined for a leader lookup. */
@@ -14,33 +14,33 @@ export interface Asked {
 
 /** An in-flight attempt. */
 export class Attempt {
-  readonly asked: Asked;
+  readonly target: AttemptTarget;
   readonly effect: Effect;
   /** Time without a response after which other brokers are probed for a new leader, in milliseconds. */
-  readonly paceMs: number;
+  readonly probeAfterMs: number;
   readonly startedMs: number;
   /** Monotonic time at which a probe first found a newer leader while this attempt was still in flight. */
   newerSinceMs: number | undefined;
   #newer: LeaderHint | undefined;
   #cancel: (() => void) | undefined;
 
-  constructor(asked: Asked, effect: Effect, paceMs: number, nowMs: number) {
-    this.asked = asked;
+  constructor(target: AttemptTarget, effect: Effect, probeAfterMs: number, nowMs: number) {
+    this.target = target;
     this.effect = effect;
-    this.paceMs = paceMs;
+    this.probeAfterMs = probeAfterMs;
     this.startedMs = nowMs;
   }
 
   get dueMs(): number {
-    return this.startedMs + this.paceMs;
+    return this.startedMs + this.probeAfterMs;
   }
 
-  get isGivenUp(): boolean {
+  get isAborted(): boolean {
     return this.#newer !== undefined;
   }
 
   /** Sets the callback that cancels the attempt's current operation on abort. Replaces any previous callback. */
-  onGivenUp(cancel: () => void): void {
+  onAbort(cancel: () => void): void {
     this.#cancel = cancel;
   }
 
@@ -48,13 +48,13 @@ export class Attempt {
    * Returns whether the given leader supersedes the target, which requires a higher term and a different address.
    */
   isOutdatedBy({ address, term }: Pick<LeaderHint, 'address' | 'term'>): boolean {
-    if (this.asked.term === undefined) return true;
-    return term > this.asked.term && address !== this.asked.address;
+    if (this.target.term === undefined) return true;
+    return term > this.target.term && address !== this.target.address;
   }
 
   /** Aborts the attempt because `newer` is now the leader. Idempotent. */
-  giveUp(newer: LeaderHint): void {
-    if (this.isGivenUp) return;
+  abort(newer: LeaderHint): void {
+    if (this.isAborted) return;
     this.#newer = newer;
     this.#cancel?.();
   }
@@ -63,17 +63,17 @@ export class Attempt {
    * Returns the error for an aborted attempt, or undefined if it was not aborted. The outcome is UNKNOWN if the
    * request was `sent`.
    */
-  lost(sent: boolean): BellwetherError | undefined {
+  abortError(sent: boolean): BellwetherError | undefined {
     const newer = this.#newer;
     if (newer === undefined) return undefined;
-    const { ref, address } = this.asked;
+    const { ref, address } = this.target;
     const waitedMs = Math.round(performance.now() - this.startedMs);
     const message =
       `broker at ${address} has not responded for ${waitedMs} ms, and ${newer.leader} at ${newer.address} ` +
       `is now the leader of ${ref.topic}/${ref.partition} in term ${newer.term}`;
     const options = { metadata: { address, waited_ms: String(waitedMs) }, leaderHint: newer };
     if (!sent) return new BellwetherError('CONNECTION_FAILED', message, options);
-    const doubt = this.effect === 'read' ? '' : '; the write may or may not have been applied';
-    return new BellwetherError('LEADERSHIP_LOST', message + doubt, options);
+    const outcomeHint = this.effect === 'read' ? '' : '; the write may or may not have been applied';
+    return new BellwetherError('LEADERSHIP_LOST', message + outcomeHint, options);
   }
 }

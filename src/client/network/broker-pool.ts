@@ -22,12 +22,12 @@ export class Connection {
   /**
    * Whether the connection can accept no more calls. In-flight calls continue, and new calls need a new connection.
    */
-  isSpent = false;
+  isExhausted = false;
   readonly #hasTls: boolean;
   #callsInFlight = 0;
   #isRetired = false;
 
-  constructor(address: string, { tls, token, onBehalfOf }: Shown) {
+  constructor(address: string, { tls, token, onBehalfOf }: ClientCredentials) {
     this.address = address;
     this.#hasTls = tls !== undefined;
     const { credentials, options } = dialWith(tls, address);
@@ -58,7 +58,7 @@ export class Connection {
 
   /** Whether new calls can use this connection. */
   get isUsable(): boolean {
-    return !this.isSpent && !this.resets.isSpent;
+    return !this.isExhausted && !this.resets.isExhausted;
   }
 
   /** Records the start of a call. */
@@ -81,7 +81,7 @@ export class Connection {
 }
 
 /** TLS settings and credentials with which a client connects to brokers. */
-export interface Shown {
+export interface ClientCredentials {
   /** TLS configuration. Undefined for plaintext connections. */
   readonly tls?: Pick<Tls, 'dial' | 'close'> | undefined;
   readonly token?: string | undefined;
@@ -103,10 +103,10 @@ function withHeader(name: string, value: string): Interceptor {
 /** Pool of gRPC channels by broker address, with LRU eviction. */
 export class BrokerPool {
   readonly #connections = new Map<string, Connection>();
-  readonly #shown: Shown;
+  readonly #credentials: ClientCredentials;
 
-  constructor(shown: Shown = {}) {
-    this.#shown = shown;
+  constructor(clientCredentials: ClientCredentials = {}) {
+    this.#credentials = clientCredentials;
   }
 
   get size(): number {
@@ -151,7 +151,7 @@ export class BrokerPool {
 
   #open(address: string): Connection {
     if (this.#connections.size >= CHANNELS_MAX) this.#evict();
-    return new Connection(address, this.#shown);
+    return new Connection(address, this.#credentials);
   }
 
   #evict(): void {
@@ -177,7 +177,11 @@ export class BrokerPool {
  * @throws BellwetherError CONNECTION_FAILED if the channel does not connect within `timeoutMs`, or `attempt` is
  * aborted.
  */
-export async function dialled(connection: Connection, timeoutMs: number, attempt?: Attempt): Promise<void> {
+export async function awaitConnected(
+  connection: Connection,
+  timeoutMs: number,
+  attempt?: Attempt,
+): Promise<void> {
   const { address, client } = connection;
   const waitMs = Math.ceil(Math.min(timeoutMs, CONNECT_TIMEOUT_MS));
   const deadlineMs = Date.now() + waitMs;
@@ -190,8 +194,8 @@ export async function dialled(connection: Connection, timeoutMs: number, attempt
     // passed, gRPC would report a timeout instead, which gives an unsent request an unknown outcome.
     else if (state !== connectivityState.CONNECTING && Date.now() < deadlineMs) return;
     const changed = await stateChanged(client, state, deadlineMs, attempt);
-    const lost = attempt?.lost(false);
-    if (lost !== undefined) throw lost;
+    const abortError = attempt?.abortError(false);
+    if (abortError !== undefined) throw abortError;
     if (changed) continue;
     throw new BellwetherError('CONNECTION_FAILED', `could not connect to ${address} within ${waitMs} ms`, {
       metadata: { address, timeout_ms: String(waitMs) },
@@ -210,7 +214,7 @@ function stateChanged(
   attempt: Attempt | undefined,
 ): Promise<boolean> {
   return new Promise((resolve) => {
-    attempt?.onGivenUp(() => resolve(false));
+    attempt?.onAbort(() => resolve(false));
     client.getChannel().watchConnectivityState(from, deadlineMs, (error) => resolve(error === undefined));
   });
 }

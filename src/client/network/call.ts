@@ -2,10 +2,10 @@
 import { Metadata, status } from '@grpc/grpc-js';
 import type { ClientUnaryCall, ServiceError } from '@grpc/grpc-js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { isConnectionSpent } from '../../wire/status-classification.js';
+import { isConnectionExhausted } from '../../wire/status-classification.js';
 import { fromServiceError } from '../../wire/status.js';
 import type { Attempt } from './attempt.js';
-import { dialled } from './broker-pool.js';
+import { awaitConnected } from './broker-pool.js';
 import type { Connection } from './broker-pool.js';
 import type { Lifetime } from '../base/lifetime.js';
 
@@ -27,11 +27,11 @@ export async function unary<Request, Response>(
 ): Promise<Response> {
   const deadlineMs = Date.now() + timeoutMs;
   try {
-    await dialled(connection, timeoutMs, attempt);
+    await awaitConnected(connection, timeoutMs, attempt);
     lifetime.check();
     return await send(lifetime, connection, method, request, deadlineMs, attempt);
   } catch (error) {
-    throw failedOn(connection, fromServiceError(error));
+    throw connectionError(connection, fromServiceError(error));
   }
 }
 
@@ -52,17 +52,17 @@ function send<Request, Response>(
       new Metadata(),
       { deadline: deadlineMs },
       (error, response) => {
-        forget();
+        unregister();
         if (error?.code === status.CANCELLED || error?.code === status.DEADLINE_EXCEEDED)
           connection.resets.reset();
         if (response !== undefined) resolve(response);
-        else if (lifetime.closed) reject(closedMeanwhile(error));
-        else reject(givenUp(attempt, error) ?? fromServiceError(error));
+        else if (lifetime.closed) reject(closedInFlightError(error));
+        else reject(abortErrorOf(attempt, error) ?? fromServiceError(error));
       },
     );
     const cancel = (): void => call.cancel();
-    const forget = lifetime.onClose(cancel);
-    attempt?.onGivenUp(cancel);
+    const unregister = lifetime.onClose(cancel);
+    attempt?.onAbort(cancel);
   });
 }
 
@@ -70,12 +70,12 @@ function send<Request, Response>(
  * Returns the abort error if the call was cancelled by an abort. A broker error that raced with the abort takes
  * precedence.
  */
-function givenUp(attempt: Attempt | undefined, error: ServiceError | null): BellwetherError | undefined {
-  return error?.code === status.CANCELLED ? attempt?.lost(true) : undefined;
+function abortErrorOf(attempt: Attempt | undefined, error: ServiceError | null): BellwetherError | undefined {
+  return error?.code === status.CANCELLED ? attempt?.abortError(true) : undefined;
 }
 
 /** Creates the error for a request that was in flight when the client closed. Its outcome is unknown. */
-function closedMeanwhile(cause: unknown): BellwetherError {
+function closedInFlightError(cause: unknown): BellwetherError {
   const message = 'the client was closed while the request was in flight';
   return new BellwetherError('CONNECTION_LOST', message, { cause });
 }
@@ -84,14 +84,14 @@ function closedMeanwhile(cause: unknown): BellwetherError {
  * Adds the broker address to a connection-level error. Also marks the connection as exhausted if the error shows
  * that it can accept no more calls.
  */
-export function failedOn(connection: Connection, error: BellwetherError): BellwetherError {
+export function connectionError(connection: Connection, error: BellwetherError): BellwetherError {
   const { address } = connection;
-  if (isConnectionSpent(error)) connection.isSpent = true;
-  const ofConnection =
+  if (isConnectionExhausted(error)) connection.isExhausted = true;
+  const isConnectionLevel =
     error.reason === 'CONNECTION_FAILED' ||
     error.reason === 'CONNECTION_LOST' ||
     error.reason === 'REQUEST_TIMEOUT';
-  if (!ofConnection || error.metadata['address'] !== undefined) return error;
+  if (!isConnectionLevel || error.metadata['address'] !== undefined) return error;
   return new BellwetherError(
     error.reason,
     `broker at ${address}: ${error.message}${connection.tlsHint(error.message)}`,

@@ -21,7 +21,7 @@ export class ResetBudget {
   }
 
   /** Whether the budget is used up, so that the next stream must use another connection. */
-  get isSpent(): boolean {
+  get isExhausted(): boolean {
     this.#decay();
     return this.#open + this.#resets >= RESETS_MAX;
   }

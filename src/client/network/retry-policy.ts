@@ -10,21 +10,21 @@ import type { BellwetherError, Reason } from '../../errors/bellwether-error.js';
 export type Effect = 'read' | 'idempotent_write' | 'write';
 
 /** Initial retry backoff in milliseconds. It doubles with each retry. */
-export const PAUSE_MIN_MS = 20;
+export const BACKOFF_MIN_MS = 20;
 
 /** Maximum retry backoff in milliseconds. */
-export const PAUSE_MAX_MS = 500;
+export const BACKOFF_MAX_MS = 500;
 
 /**
  * Maximum number of consecutive retries without backoff, so that a chain of leader hints cannot cause a busy loop.
  */
-export const HOPS_WITHOUT_PAUSE_MAX = 3;
+export const IMMEDIATE_RETRIES_MAX = 3;
 
 /**
  * Fraction of the remaining time that one attempt can use, so that an unresponsive broker leaves time to try
  * others.
  */
-const ATTEMPT_SHARE = 1 / 3;
+const ATTEMPT_TIME_FRACTION = 1 / 3;
 
 /** Minimum attempt timeout in milliseconds, so that a slow broker is not mistaken for a failed one. */
 const ATTEMPT_TIMEOUT_MIN_MS = 500;
@@ -41,7 +41,7 @@ const CALLER_DECIDES: ReadonlySet<Reason> = new Set<Reason>([
 ]);
 
 /** Errors that are retried on another broker without backoff. */
-const ELSEWHERE_AT_ONCE: ReadonlySet<Reason> = new Set<Reason>([
+const RETRY_IMMEDIATELY: ReadonlySet<Reason> = new Set<Reason>([
   'NOT_LEADER',
   'LEADERSHIP_LOST',
   'SHUTTING_DOWN',
@@ -61,26 +61,26 @@ const BROKER_UNUSABLE: ReadonlySet<Reason> = new Set<Reason>([
 ]);
 
 /** Errors from a leader that may be partitioned from its followers, which may have elected a new leader. */
-const NO_QUORUM_HEARD: ReadonlySet<Reason> = new Set<Reason>(['NOT_ENOUGH_REPLICAS', 'COMMIT_TIMEOUT']);
+const QUORUM_UNREACHABLE: ReadonlySet<Reason> = new Set<Reason>(['NOT_ENOUGH_REPLICAS', 'COMMIT_TIMEOUT']);
 
 /**
  * Returns whether the request can be retried after `error`. INTERNAL errors are never retried, so that bugs stay
  * visible.
  */
-export function maySendAgain(error: BellwetherError, effect: Effect): boolean {
+export function canRetry(error: BellwetherError, effect: Effect): boolean {
   if (CALLER_DECIDES.has(error.reason) || error.reason === 'INTERNAL') return false;
   if (error.retryable) return true;
   return effect !== 'write' && error.row.retry === 'unknown_outcome';
 }
 
 /** Returns whether the next attempt should go to another broker without backoff. */
-export function isElsewhereAtOnce(error: BellwetherError): boolean {
-  return ELSEWHERE_AT_ONCE.has(error.reason);
+export function shouldRetryImmediately(error: BellwetherError): boolean {
+  return RETRY_IMMEDIATELY.has(error.reason);
 }
 
 /** Returns whether the client should check for a newer leader before it retries on the same broker. */
-export function isLeaderDoubtful(error: BellwetherError): boolean {
-  return NO_QUORUM_HEARD.has(error.reason);
+export function isLeaderSuspect(error: BellwetherError): boolean {
+  return QUORUM_UNREACHABLE.has(error.reason);
 }
 
 /** Returns whether the client should avoid the broker temporarily. */
@@ -95,8 +95,8 @@ export function isBrokerUnusable(error: BellwetherError): boolean {
  * @param backoffs Number of previous backoffs.
  * @param random A random number in [0, 1).
  */
-export function pauseMs(pauses: number, random: number): number {
-  const full = Math.min(PAUSE_MAX_MS, PAUSE_MIN_MS * 2 ** Math.min(pauses, 16));
+export function backoffMs(backoffs: number, random: number): number {
+  const full = Math.min(BACKOFF_MAX_MS, BACKOFF_MIN_MS * 2 ** Math.min(backoffs, 16));
   return full * (0.5 + random / 2);
 }
 
@@ -113,6 +113,6 @@ export function attemptTimeoutMs(options: {
 }): number {
   const { effect, remainingMs, expectedMs, brokerCount } = options;
   if (effect === 'write' || brokerCount === 1) return remainingMs;
-  const share = Math.max(ATTEMPT_TIMEOUT_MIN_MS + expectedMs, remainingMs * ATTEMPT_SHARE);
-  return Math.min(remainingMs, share);
+  const timeoutMs = Math.max(ATTEMPT_TIMEOUT_MIN_MS + expectedMs, remainingMs * ATTEMPT_TIME_FRACTION);
+  return Math.min(remainingMs, timeoutMs);
 }

@@ -1,24 +1,24 @@
 /** Retry loop that sends a request until it succeeds, fails with a non-retriable error, or times out. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { fromServiceError } from '../../wire/status.js';
-import type { Asked } from './attempt.js';
+import type { AttemptTarget } from './attempt.js';
 import { closedError } from '../base/lifetime.js';
 import type { Lifetime } from '../base/lifetime.js';
-import { attemptTimeoutMs, HOPS_WITHOUT_PAUSE_MAX, isElsewhereAtOnce } from './retry-policy.js';
-import { LAST_ATTEMPT_MIN_MS, maySendAgain, pauseMs } from './retry-policy.js';
+import { attemptTimeoutMs, IMMEDIATE_RETRIES_MAX, shouldRetryImmediately } from './retry-policy.js';
+import { LAST_ATTEMPT_MIN_MS, canRetry, backoffMs } from './retry-policy.js';
 import type { Effect } from './retry-policy.js';
 
 /**
  * Time without a response after which a call is reported to the retry listener, in milliseconds. The attempt
  * continues.
  */
-const SILENCE_MS_MAX = 1000;
+const SLOW_CALL_MS = 1000;
 
 /**
  * If the last attempt of a read times out in less than this many milliseconds, the previous error is reported
  * instead, because it is more informative.
  */
-const HASTY_ATTEMPT_MS_MAX = 100;
+const SHORT_ATTEMPT_MS_MAX = 100;
 
 /** Timer delay in milliseconds that indicates a blocked event loop, which may not have processed a response yet. */
 const BUSY_MS_MIN = 20;
@@ -34,11 +34,11 @@ export interface Route {
    */
   next(timeoutMs: number): Promise<string>;
   /** Leader that `next` last selected. Undefined if the broker was not selected as a partition leader. */
-  readonly asked?: Asked | undefined;
+  readonly target?: AttemptTarget | undefined;
   /** Records a failed attempt. `address` is undefined if no broker could be selected. */
   failed(address: string | undefined, error: BellwetherError): void;
   /** Returns whether another broker must confirm the error from `address` before it is reported to the caller. */
-  doubts(address: string, error: BellwetherError): boolean;
+  needsConfirmation(address: string, error: BellwetherError): boolean;
 }
 
 /** A call to execute with retries. */
@@ -60,15 +60,15 @@ export interface Plan<Response> {
 
 /** Executes `plan` with retries. Rejects only with a `BellwetherError`, which `finalError` selects. */
 export async function withRetries<Response>(lifetime: Lifetime, plan: Plan<Response>): Promise<Response> {
-  const begunMs = performance.now();
+  const callStartMs = performance.now();
   const progress: Progress = { address: undefined, error: undefined };
-  const forget = whenSilent(lifetime, plan.expectedMs + SILENCE_MS_MAX, () => {
-    plan.retried?.(silence(progress), performance.now() - begunMs - plan.expectedMs);
+  const cancelTimer = scheduleSlowCallReport(lifetime, plan.expectedMs + SLOW_CALL_MS, () => {
+    plan.retried?.(slowCallError(progress), performance.now() - callStartMs - plan.expectedMs);
   });
   try {
-    return await attempts(lifetime, plan, begunMs, progress);
+    return await attempts(lifetime, plan, callStartMs, progress);
   } finally {
-    forget();
+    cancelTimer();
   }
 }
 
@@ -76,14 +76,14 @@ export async function withRetries<Response>(lifetime: Lifetime, plan: Plan<Respo
  * Calls `notify` after `silentMs`, or later if the event loop was too busy to process a response. Returns a
  * function that cancels the timer.
  */
-function whenSilent(lifetime: Lifetime, silentMs: number, tell: () => void): () => void {
+function scheduleSlowCallReport(lifetime: Lifetime, silentMs: number, notify: () => void): () => void {
   const dueMs = performance.now() + silentMs;
-  let forget = lifetime.after(silentMs, () => {
+  let cancelTimer = lifetime.after(silentMs, () => {
     const lateMs = performance.now() - dueMs;
-    if (lateMs < BUSY_MS_MIN) tell();
-    else forget = whenSilent(lifetime, lateMs, tell);
+    if (lateMs < BUSY_MS_MIN) notify();
+    else cancelTimer = scheduleSlowCallReport(lifetime, lateMs, notify);
   });
-  return () => forget();
+  return () => cancelTimer();
 }
 
 /** Mutable state of a call across its attempts. */
@@ -95,7 +95,7 @@ interface Progress {
 }
 
 /** Returns the error to report for a slow call: its last failure if there is one, or otherwise a timeout. */
-function silence({ address, error }: Progress): BellwetherError {
+function slowCallError({ address, error }: Progress): BellwetherError {
   const message = address === undefined ? 'no response yet' : `no response yet from the broker at ${address}`;
   return error ?? new BellwetherError('REQUEST_TIMEOUT', message);
 }
@@ -103,42 +103,47 @@ function silence({ address, error }: Progress): BellwetherError {
 async function attempts<Response>(
   lifetime: Lifetime,
   plan: Plan<Response>,
-  begunMs: number,
+  callStartMs: number,
   progress: Progress,
 ): Promise<Response> {
-  const deadlineMs = begunMs + plan.timeoutMs;
-  let doubt: BellwetherError | undefined;
-  let hops = 0;
-  let pauses = 0;
+  const deadlineMs = callStartMs + plan.timeoutMs;
+  let unknownOutcomeError: BellwetherError | undefined;
+  let immediateRetries = 0;
+  let backoffs = 0;
   for (;;) {
     lifetime.check();
     const earlier = progress.error;
-    const beganMs = performance.now();
+    const attemptStartMs = performance.now();
     const result = await attemptOnce(plan, deadlineMs, progress);
     if ('response' in result) return result.response;
     const { address, error } = result;
     progress.error = error;
     plan.route.failed(address, error);
-    if (address !== undefined && error.outcome === 'UNKNOWN') doubt ??= error;
+    if (address !== undefined && error.outcome === 'UNKNOWN') unknownOutcomeError ??= error;
     if (lifetime.closed && error.reason === 'CONNECTION_FAILED')
-      throw verdict(plan.effect, doubt, closedError());
-    const isDoubted = address !== undefined && plan.route.doubts(address, error);
-    if (lifetime.closed || !(isDoubted || maySendAgain(error, plan.effect)))
-      throw verdict(plan.effect, doubt, error);
+      throw finalError(plan.effect, unknownOutcomeError, closedError());
+    const isUnconfirmed = address !== undefined && plan.route.needsConfirmation(address, error);
+    if (lifetime.closed || !(isUnconfirmed || canRetry(error, plan.effect)))
+      throw finalError(plan.effect, unknownOutcomeError, error);
 
-    const atOnce = isDoubted || (isElsewhereAtOnce(error) && hops < HOPS_WITHOUT_PAUSE_MAX);
-    const waitMs = atOnce ? 0 : pauseMs(pauses, Math.random());
+    const isImmediate =
+      isUnconfirmed || (shouldRetryImmediately(error) && immediateRetries < IMMEDIATE_RETRIES_MAX);
+    const waitMs = isImmediate ? 0 : backoffMs(backoffs, Math.random());
     if (performance.now() + waitMs + LAST_ATTEMPT_MIN_MS > deadlineMs) {
-      const isHasty =
-        error.reason === 'REQUEST_TIMEOUT' && performance.now() - beganMs < HASTY_ATTEMPT_MS_MAX;
-      throw verdict(plan.effect, doubt, isHasty && plan.effect === 'read' ? (earlier ?? error) : error);
+      const isShortAttempt =
+        error.reason === 'REQUEST_TIMEOUT' && performance.now() - attemptStartMs < SHORT_ATTEMPT_MS_MAX;
+      throw finalError(
+        plan.effect,
+        unknownOutcomeError,
+        isShortAttempt && plan.effect === 'read' ? (earlier ?? error) : error,
+      );
     }
-    plan.retried?.(error, Math.max(0, performance.now() - begunMs - plan.expectedMs));
-    hops = atOnce ? hops + 1 : 0;
-    if (atOnce) continue;
-    pauses += 1;
+    plan.retried?.(error, Math.max(0, performance.now() - callStartMs - plan.expectedMs));
+    immediateRetries = isImmediate ? immediateRetries + 1 : 0;
+    if (isImmediate) continue;
+    backoffs += 1;
     await lifetime.sleep(waitMs);
-    if (lifetime.closed) throw verdict(plan.effect, doubt, closedError());
+    if (lifetime.closed) throw finalError(plan.effect, unknownOutcomeError, closedError());
   }
 }
 
@@ -169,12 +174,25 @@ async function attemptOnce<Response>(
  * Selects the error to report to the caller. This is the last error, unless that error has outcome NOT_APPLIED and
  * an earlier attempt of the same write had outcome UNKNOWN.
  */
-function verdict(effect: Effect, doubt: BellwetherError | undefined, last: BellwetherError): BellwetherError {
-  if (effect === 'read' || doubt === undefined || doubt === last || last.outcome !== 'NOT_APPLIED')
+function finalError(
+  effect: Effect,
+  unknownOutcomeError: BellwetherError | undefined,
+  last: BellwetherError,
+): BellwetherError {
+  if (
+    effect === 'read' ||
+    unknownOutcomeError === undefined ||
+    unknownOutcomeError === last ||
+    last.outcome !== 'NOT_APPLIED'
+  )
     return last;
-  return new BellwetherError(doubt.reason, `${doubt.message}; then ${last.reason}: ${last.message}`, {
-    metadata: doubt.metadata,
-    leaderHint: last.leaderHint ?? doubt.leaderHint,
-    cause: last,
-  });
+  return new BellwetherError(
+    unknownOutcomeError.reason,
+    `${unknownOutcomeError.message}; then ${last.reason}: ${last.message}`,
+    {
+      metadata: unknownOutcomeError.metadata,
+      leaderHint: last.leaderHint ?? unknownOutcomeError.leaderHint,
+      cause: last,
+    },
+  );
 }

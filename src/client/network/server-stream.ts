@@ -3,9 +3,9 @@ import { Metadata } from '@grpc/grpc-js';
 import type { ClientReadableStream } from '@grpc/grpc-js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { fromServiceError } from '../../wire/status.js';
-import { dialled } from './broker-pool.js';
+import { awaitConnected } from './broker-pool.js';
 import type { Connection } from './broker-pool.js';
-import { failedOn } from './call.js';
+import { connectionError } from './call.js';
 import type { UnaryMethod } from './call.js';
 import type { Lifetime } from '../base/lifetime.js';
 
@@ -18,7 +18,7 @@ export class ServerStream<Response> {
   readonly #connection: Connection;
   readonly #call: ClientReadableStream<Response>;
   readonly #messages: AsyncIterator<Response>;
-  readonly #forget: () => void;
+  readonly #unregister: () => void;
   #closed = false;
 
   constructor(lifetime: Lifetime, connection: Connection, call: ClientReadableStream<Response>) {
@@ -28,7 +28,7 @@ export class ServerStream<Response> {
     // The iterator reports stream errors. This listener swallows the extra error that a later cancellation emits.
     call.on('error', () => undefined);
     this.#messages = call[Symbol.asyncIterator]();
-    this.#forget = lifetime.onClose(() => this.close());
+    this.#unregister = lifetime.onClose(() => this.close());
     connection.enter();
     connection.resets.opened();
   }
@@ -45,7 +45,7 @@ export class ServerStream<Response> {
       throw new BellwetherError('CONNECTION_LOST', 'the stream was closed');
     } catch (error) {
       this.#end(false);
-      throw failedOn(this.#connection, fromServiceError(error));
+      throw connectionError(this.#connection, fromServiceError(error));
     }
   }
 
@@ -57,7 +57,7 @@ export class ServerStream<Response> {
   #end(isReset: boolean): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#forget();
+    this.#unregister();
     this.#connection.leave();
     this.#connection.resets.closed(isReset);
     this.#call.cancel();
@@ -78,7 +78,7 @@ export async function openStream<Request, Response>(
   timeoutMs: number,
 ): Promise<{ readonly stream: ServerStream<Response>; readonly first: Response }> {
   const deadlineMs = Date.now() + timeoutMs;
-  await lifetime.whileOpen(dialled(connection, timeoutMs));
+  await lifetime.whileOpen(awaitConnected(connection, timeoutMs));
   lifetime.check();
   const { client } = connection;
   const stream = new ServerStream(
@@ -86,10 +86,10 @@ export async function openStream<Request, Response>(
     connection,
     client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, request, new Metadata()),
   );
-  let late = false;
+  let timedOut = false;
   const timer = setTimeout(
     () => {
-      late = true;
+      timedOut = true;
       stream.close();
     },
     Math.max(1, deadlineMs - Date.now()),
@@ -97,8 +97,11 @@ export async function openStream<Request, Response>(
   try {
     return { stream, first: await stream.next() };
   } catch (error) {
-    if (!late) throw error;
-    throw failedOn(connection, new BellwetherError('REQUEST_TIMEOUT', `no response within ${timeoutMs} ms`));
+    if (!timedOut) throw error;
+    throw connectionError(
+      connection,
+      new BellwetherError('REQUEST_TIMEOUT', `no response within ${timeoutMs} ms`),
+    );
   } finally {
     clearTimeout(timer);
   }

@@ -2,7 +2,7 @@
  * Buffer pool for producer batches. Buffers of this size are allocated outside the V8 heap, and without pooling a
  * producer would spend half of its time in garbage collection.
  */
-import type { BatchMemory } from '../../records/batch-builder.js';
+import type { BatchAllocator } from '../../records/batch-builder.js';
 
 /**
  * Bytes reserved before each buffer, so that produce-codec.ts can write the request fields there without copying
@@ -13,7 +13,7 @@ export const HEADROOM_BYTES = 384;
 /** Maximum number of free bytes in the pool. It equals the in-flight limit of one produce stream. */
 const FREE_BYTES_MAX = 4 * 1024 * 1024;
 
-export class RecycledMemory implements BatchMemory {
+export class BufferPool implements BatchAllocator {
   readonly #blockBytesMax: number;
   /** Free buffers by length. Batch builders request only a few distinct lengths. */
   readonly #free = new Map<number, Uint8Array[]>();
@@ -32,7 +32,7 @@ export class RecycledMemory implements BatchMemory {
     return this.#freeBytes;
   }
 
-  take(sizeBytes: number): Uint8Array {
+  allocate(sizeBytes: number): Uint8Array {
     const block = this.#free.get(sizeBytes)?.pop();
     if (block === undefined)
       return Buffer.allocUnsafeSlow(HEADROOM_BYTES + sizeBytes).subarray(HEADROOM_BYTES);
@@ -40,7 +40,7 @@ export class RecycledMemory implements BatchMemory {
     return block;
   }
 
-  giveBack(block: Uint8Array): void {
+  free(block: Uint8Array): void {
     const { length } = block;
     if (length > this.#blockBytesMax || this.#freeBytes + length > FREE_BYTES_MAX) return;
     this.#freeBytes += length;

@@ -1,22 +1,22 @@
 /** Manages a producer's streams, one per leader, and the partition queues that are waiting for capacity on them. */
 import type { Connection } from '../network/broker-pool.js';
 import type { Lifetime } from '../base/lifetime.js';
-import type { Pumped } from './queue-context.js';
+import type { DrainableQueue } from './queue-context.js';
 import { ProduceStream } from './produce-stream.js';
 
-interface Lane {
+interface StreamState {
   readonly stream: ProduceStream;
   /** Waiting queues whose next batch is full. */
-  readonly full: Set<Pumped>;
+  readonly full: Set<DrainableQueue>;
   /** Waiting queues whose next batch can still accept records. */
-  readonly growing: Set<Pumped>;
+  readonly growing: Set<DrainableQueue>;
 }
 
 /** Opens produce streams on demand. */
 export class LeaderStreams {
   readonly #lifetime: Lifetime;
   readonly #dial: (address: string, timeoutMs: number) => Promise<Connection>;
-  readonly #lanes = new Map<string, Lane>();
+  readonly #streams = new Map<string, StreamState>();
 
   constructor(lifetime: Lifetime, dial: (address: string, timeoutMs: number) => Promise<Connection>) {
     this.#lifetime = lifetime;
@@ -29,36 +29,36 @@ export class LeaderStreams {
    * @throws BellwetherError CONNECTION_FAILED if the broker cannot be reached within `timeoutMs`.
    */
   async open(address: string, timeoutMs: number): Promise<ProduceStream> {
-    const before = this.#lanes.get(address);
+    const before = this.#streams.get(address);
     if (before?.stream.isOpen === true) return before.stream;
     const connection = await this.#dial(address, timeoutMs);
     this.#lifetime.check();
-    const meanwhile = this.#lanes.get(address);
+    const meanwhile = this.#streams.get(address);
     if (meanwhile?.stream.isOpen === true) return meanwhile.stream;
-    const stream = new ProduceStream(this.#lifetime, connection, () => this.#hasRoom(lane));
-    const lane: Lane = { stream, full: new Set(), growing: new Set() };
-    this.#lanes.set(address, lane);
+    const stream = new ProduceStream(this.#lifetime, connection, () => this.#onCapacity(state));
+    const state: StreamState = { stream, full: new Set(), growing: new Set() };
+    this.#streams.set(address, state);
     return stream;
   }
 
   /** Schedules `queue` to be drained when `stream` has capacity. */
-  whenRoom(stream: ProduceStream, queue: Pumped, canGrow: boolean): void {
-    const lane = this.#lanes.get(stream.address);
-    if (lane?.stream !== stream) return;
-    (canGrow ? lane.growing : lane.full).add(queue);
+  drainWhenWritable(stream: ProduceStream, queue: DrainableQueue, canGrow: boolean): void {
+    const state = this.#streams.get(stream.address);
+    if (state?.stream !== stream) return;
+    (canGrow ? state.growing : state.full).add(queue);
   }
 
   /** Half-closes every stream. */
   end(): void {
-    for (const { stream } of this.#lanes.values()) stream.end();
-    this.#lanes.clear();
+    for (const { stream } of this.#streams.values()) stream.end();
+    this.#streams.clear();
   }
 
-  #hasRoom(lane: Lane): void {
-    const { stream, full, growing } = lane;
-    if (!stream.isOpen && this.#lanes.get(stream.address) === lane) this.#lanes.delete(stream.address);
-    release(full, () => !stream.isOpen || stream.hasRoom(false));
-    release(growing, () => !stream.isOpen || stream.hasRoom(true));
+  #onCapacity(state: StreamState): void {
+    const { stream, full, growing } = state;
+    if (!stream.isOpen && this.#streams.get(stream.address) === state) this.#streams.delete(stream.address);
+    release(full, () => !stream.isOpen || stream.hasCapacity(false));
+    release(growing, () => !stream.isOpen || stream.hasCapacity(true));
   }
 }
 
@@ -66,11 +66,11 @@ export class LeaderStreams {
  * Drains waiting queues in FIFO order while the stream has capacity. A queue that must wait again moves to the
  * back.
  */
-function release(queues: Set<Pumped>, hasRoom: () => boolean): void {
-  for (let left = queues.size; left > 0 && hasRoom(); left -= 1) {
+function release(queues: Set<DrainableQueue>, hasCapacity: () => boolean): void {
+  for (let left = queues.size; left > 0 && hasCapacity(); left -= 1) {
     const [queue] = queues;
     if (queue === undefined) return;
     queues.delete(queue);
-    queue.pump();
+    queue.drain();
   }
 }

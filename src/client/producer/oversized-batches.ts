@@ -10,32 +10,32 @@ import type { PendingBatch } from './pending-batch.js';
  * Time for which a size limit learned from a rejection is cached, in milliseconds. If the limit still applies
  * afterwards, the cost is one rejected and split batch per interval.
  */
-export const LIMIT_BELIEVED_MS = 300_000;
+export const LEARNED_LIMIT_TTL_MS = 300_000;
 
 /**
  * Batch size limit of one partition: the configured size, or temporarily less after a batch was rejected as too
  * large. The lower limit expires because producers are not notified when a topic's limit is raised.
  */
-export class BatchBound {
-  readonly #askedBytes: number;
+export class BatchSizeLimit {
+  readonly #configuredBytes: number;
   #bytes: number;
-  #believedUntilMs = Number.NEGATIVE_INFINITY;
+  #expiresAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(askedBytes: number) {
-    this.#askedBytes = askedBytes;
-    this.#bytes = askedBytes;
+  constructor(configuredBytes: number) {
+    this.#configuredBytes = configuredBytes;
+    this.#bytes = configuredBytes;
   }
 
   /** Returns the size limit for a new batch, in bytes before compression. */
   at(nowMs: number): number {
-    if (nowMs >= this.#believedUntilMs) this.#bytes = this.#askedBytes;
+    if (nowMs >= this.#expiresAtMs) this.#bytes = this.#configuredBytes;
     return this.#bytes;
   }
 
   /** Lowers the limit to `acceptableBytes` after the broker has rejected a batch. */
-  refused(acceptableBytes: number, nowMs: number): void {
+  onRejected(acceptableBytes: number, nowMs: number): void {
     this.#bytes = Math.min(this.at(nowMs), acceptableBytes);
-    this.#believedUntilMs = nowMs + LIMIT_BELIEVED_MS;
+    this.#expiresAtMs = nowMs + LEARNED_LIMIT_TTL_MS;
   }
 }
 
@@ -50,23 +50,27 @@ const COMPRESSION_MARGIN = 0.9;
  * in the log.
  */
 export function canSplit(batch: PendingBatch, error: BellwetherError): boolean {
-  return error.reason === 'RECORD_BATCH_TOO_LARGE' && batch.recordCount > 1 && batch.doubt === undefined;
+  return (
+    error.reason === 'RECORD_BATCH_TOO_LARGE' &&
+    batch.recordCount > 1 &&
+    batch.unknownOutcomeError === undefined
+  );
 }
 
 /**
  * Returns whether the error contains the size limit. Errors from the transport layer do not, because it does not
  * know the topic.
  */
-export function namesLimit(refusal: BellwetherError): boolean {
-  return refusal.metadata['limit_bytes'] !== undefined;
+export function includesLimit(rejection: BellwetherError): boolean {
+  return rejection.metadata['limit_bytes'] !== undefined;
 }
 
 /**
  * Estimates the largest uncompressed batch size that the broker will accept. The result is always smaller than
  * `batch`, so repeated splitting terminates.
  */
-export function acceptableBytes(batch: PendingBatch, refusal: BellwetherError): number {
-  const limitBytes = Number(refusal.metadata['limit_bytes'] ?? Number.NaN);
+export function acceptableBytes(batch: PendingBatch, rejection: BellwetherError): number {
+  const limitBytes = Number(rejection.metadata['limit_bytes'] ?? Number.NaN);
   const { sizeBytes, sentBytes } = batch;
   if (!(limitBytes < sentBytes)) return Math.floor(sizeBytes / 2);
   if (sentBytes === sizeBytes) return limitBytes;

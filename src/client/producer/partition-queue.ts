@@ -6,22 +6,22 @@
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { LogRecord } from '../../records/log-record.js';
 import { fromServiceError } from '../../wire/status.js';
-import type { Asked, Attempt } from '../network/attempt.js';
+import type { AttemptTarget, Attempt } from '../network/attempt.js';
 import { closedError } from '../base/lifetime.js';
-import { acceptableBytes, BatchBound, canSplit, namesLimit } from './oversized-batches.js';
-import { PendingBatch, sendTimeout, verdict } from './pending-batch.js';
-import type { Answer, ProduceStream } from './produce-stream.js';
+import { acceptableBytes, BatchSizeLimit, canSplit, includesLimit } from './oversized-batches.js';
+import { PendingBatch, sendTimeout, finalError } from './pending-batch.js';
+import type { BatchResult, ProduceStream } from './produce-stream.js';
 import { ProducerSequence } from './producer-sequence.js';
-import type { Pumped, QueueContext } from './queue-context.js';
+import type { DrainableQueue, QueueContext } from './queue-context.js';
 import {
   type Effect,
-  HOPS_WITHOUT_PAUSE_MAX,
-  isElsewhereAtOnce,
-  maySendAgain,
-  pauseMs,
+  IMMEDIATE_RETRIES_MAX,
+  shouldRetryImmediately,
+  canRetry,
+  backoffMs,
 } from '../network/retry-policy.js';
 import type { Route } from '../network/retry.js';
-import type { PartitionRef } from '../types/types-base.js';
+import type { PartitionRef } from '../types/base.js';
 
 /** Largest commit timeout that a broker accepts in a produce request, in milliseconds. */
 const COMMIT_WAIT_MAX_MS = 30_000;
@@ -30,24 +30,24 @@ const COMMIT_WAIT_MAX_MS = 30_000;
  * Grace period after an in-flight batch's deadline, in milliseconds. The broker enforces the same deadline, so its
  * response should arrive within this time.
  */
-const ANSWER_GRACE_MS = 500;
+const RESPONSE_GRACE_MS = 500;
 
-interface Flight {
+interface InFlightBatch {
   readonly batch: PendingBatch;
   readonly attempt: Attempt;
-  isOver: boolean;
+  isComplete: boolean;
 }
 
-export class PartitionQueue implements Pumped {
+export class PartitionQueue implements DrainableQueue {
   readonly ref: PartitionRef;
   /** Topic ID to send with each batch. If empty, the broker matches the topic by name only. */
   topicId = '';
   readonly #context: QueueContext;
   readonly #effect: Effect;
   #open: PendingBatch | undefined;
-  #isRipe = false;
+  #isLingerExpired = false;
   #waiting: PendingBatch[] = [];
-  readonly #inFlight: Flight[] = [];
+  readonly #inFlight: InFlightBatch[] = [];
   #failed: PendingBatch[] = [];
   /** Most recent error since the last acknowledged batch. */
   #lastFailure: BellwetherError | undefined;
@@ -59,19 +59,19 @@ export class PartitionQueue implements Pumped {
   #sequence: ProducerSequence | undefined;
   #usedId: number | undefined;
   #route: Route | undefined;
-  #leader: { readonly stream: ProduceStream; readonly asked: Asked } | undefined;
+  #leader: { readonly stream: ProduceStream; readonly target: AttemptTarget } | undefined;
   /** Whether a leader lookup, or the backoff before one, is in progress. */
-  #isFinding = false;
+  #isFindingLeader = false;
   #isPreparing = false;
-  #hops = 0;
-  #pauses = 0;
+  #immediateRetries = 0;
+  #backoffs = 0;
   #serial = 0;
-  readonly #bound: BatchBound;
+  readonly #sizeLimit: BatchSizeLimit;
 
   constructor(ref: PartitionRef, context: QueueContext) {
     this.ref = ref;
     this.#context = context;
-    this.#bound = new BatchBound(context.batchBytes);
+    this.#sizeLimit = new BatchSizeLimit(context.batchBytes);
     this.#effect = context.producerId === undefined ? 'write' : 'idempotent_write';
   }
 
@@ -90,18 +90,18 @@ export class PartitionQueue implements Pumped {
     if (this.#open?.tryAppend(record) === true) return this.#open;
     this.seal();
     const { memory, deliveryTimeoutMs } = this.#context;
-    const bytesMax = this.#bound.at(nowMs);
+    const bytesMax = this.#sizeLimit.at(nowMs);
     const batch = new PendingBatch(this.#serial, bytesMax, memory, nowMs, nowMs + deliveryTimeoutMs);
     this.#serial += 1;
     batch.tryAppend(record);
     this.#open = batch;
-    this.#isRipe = !this.#context.lingers;
-    this.#context.began(this, batch);
+    this.#isLingerExpired = !this.#context.lingers;
+    this.#context.onBatchCreated(this, batch);
     return batch;
   }
 
-  ripen(batch: PendingBatch): void {
-    if (this.#open === batch) this.#isRipe = true;
+  expireLinger(batch: PendingBatch): void {
+    if (this.#open === batch) this.#isLingerExpired = true;
   }
 
   /** Closes the open batch to further records and queues it for sending. */
@@ -112,7 +112,7 @@ export class PartitionQueue implements Pumped {
     this.#context.sealed(this);
   }
 
-  pump(): void {
+  drain(): void {
     while (this.#mayAdvance()) {
       const canGrow = this.#waiting.length === 0;
       const stream = this.#leader?.stream;
@@ -120,8 +120,8 @@ export class PartitionQueue implements Pumped {
         void this.#findLeader();
         return;
       }
-      if (!stream.hasRoom(canGrow)) {
-        this.#context.whenRoom(stream, this, canGrow);
+      if (!stream.hasCapacity(canGrow)) {
+        this.#context.drainWhenWritable(stream, this, canGrow);
         return;
       }
       if (canGrow) this.seal();
@@ -137,26 +137,26 @@ export class PartitionQueue implements Pumped {
     const late = (batch: PendingBatch): boolean => batch.deadlineMs <= nowMs;
     if (this.#open !== undefined && late(this.#open)) this.seal();
     for (const batch of this.#waiting.filter(late))
-      this.#giveUp(batch, sendTimeout(this.ref, this.#lastFailure));
+      this.#fail(batch, sendTimeout(this.ref, this.#lastFailure));
     this.#waiting = this.#waiting.filter(({ isSettled }) => !isSettled);
     for (const flight of [...this.#inFlight]) {
-      if (flight.batch.deadlineMs + ANSWER_GRACE_MS > nowMs) continue;
-      const message = `no response from ${flight.attempt.asked.address} before the delivery timeout`;
-      this.#answered(flight, { ok: false, error: new BellwetherError('REQUEST_TIMEOUT', message) });
+      if (flight.batch.deadlineMs + RESPONSE_GRACE_MS > nowMs) continue;
+      const message = `no response from ${flight.attempt.target.address} before the delivery timeout`;
+      this.#onResponse(flight, { ok: false, error: new BellwetherError('REQUEST_TIMEOUT', message) });
     }
   }
 
   /** Fails all batches that are waiting to be sent. */
   abandon(error: BellwetherError): void {
     this.seal();
-    for (const batch of this.#waiting.splice(0)) this.#giveUp(batch, error);
+    for (const batch of this.#waiting.splice(0)) this.#fail(batch, error);
   }
 
   #mayAdvance(): boolean {
-    if (this.#isFinding || this.#isPreparing || this.#failed.length > 0) return false;
+    if (this.#isFindingLeader || this.#isPreparing || this.#failed.length > 0) return false;
     if (this.#hasGap && this.#inFlight.length > 0) return false;
-    if (this.#hasGap) this.#bridgeGap();
-    if (this.#waiting.length === 0 && (this.#open === undefined || !this.#isRipe)) return false;
+    if (this.#hasGap) this.#bumpEpoch();
+    if (this.#waiting.length === 0 && (this.#open === undefined || !this.#isLingerExpired)) return false;
     return this.#inFlight.length < this.#context.inFlightMax;
   }
 
@@ -171,84 +171,85 @@ export class PartitionQueue implements Pumped {
     this.#isPreparing = true;
     void preparing.then(() => {
       this.#isPreparing = false;
-      this.pump();
+      this.drain();
     });
     return true;
   }
 
   #send(batch: PendingBatch): void {
     if (this.#leader === undefined) return;
-    const { stream, asked } = this.#leader;
+    const { stream, target } = this.#leader;
     if (this.#sequence !== undefined) batch.producer ??= this.#sequence.take(batch.recordCount);
-    const attempt = this.#context.beginAttempt(asked, this.#effect);
-    const flight: Flight = { batch, attempt, isOver: false };
+    const attempt = this.#context.beginAttempt(target, this.#effect);
+    const flight: InFlightBatch = { batch, attempt, isComplete: false };
     this.#inFlight.push(flight);
-    attempt.onGivenUp(() => {
-      const error = attempt.lost(true);
-      if (error !== undefined) this.#answered(flight, { ok: false, error });
+    attempt.onAbort(() => {
+      const error = attempt.abortError(true);
+      if (error !== undefined) this.#onResponse(flight, { ok: false, error });
     });
-    const leftMs = Math.floor(batch.deadlineMs - performance.now());
-    const timeoutMs = Math.min(Math.max(leftMs, 1), COMMIT_WAIT_MAX_MS);
+    const remainingMs = Math.floor(batch.deadlineMs - performance.now());
+    const timeoutMs = Math.min(Math.max(remainingMs, 1), COMMIT_WAIT_MAX_MS);
     const { acks } = this.#context;
     const { topicId } = this;
-    stream.send({ ...this.ref, topicId, acks, ...batch.take(), timeoutMs }, (answer) =>
-      this.#answered(flight, answer),
+    stream.send({ ...this.ref, topicId, acks, ...batch.take(), timeoutMs }, (result) =>
+      this.#onResponse(flight, result),
     );
   }
 
-  #answered(flight: Flight, answer: Answer): void {
-    if (flight.isOver) return; // Ignore a late response to an aborted or expired attempt.
-    flight.isOver = true;
+  #onResponse(flight: InFlightBatch, result: BatchResult): void {
+    if (flight.isComplete) return; // Ignore a late response to an aborted or expired attempt.
+    flight.isComplete = true;
     this.#context.endAttempt(flight.attempt);
     this.#inFlight.splice(this.#inFlight.indexOf(flight), 1);
-    if (answer.ok) {
-      this.#hops = 0;
-      this.#pauses = 0;
+    if (result.ok) {
+      this.#immediateRetries = 0;
+      this.#backoffs = 0;
       this.#lastFailure = undefined;
-      flight.batch.resolve(answer);
+      flight.batch.resolve(result);
       this.#context.settled(flight.batch);
     } else {
-      this.#failedWith(flight, answer.error);
+      this.#onFailure(flight, result.error);
     }
     if (this.#failed.length > 0 && this.#inFlight.length === 0) void this.#recover();
-    else this.pump();
+    else this.drain();
   }
 
-  #failedWith({ batch, attempt }: Flight, error: BellwetherError): void {
-    if (error.outcome === 'UNKNOWN') batch.doubt ??= error;
-    else batch.refusal = error;
+  #onFailure({ batch, attempt }: InFlightBatch, error: BellwetherError): void {
+    if (error.outcome === 'UNKNOWN') batch.unknownOutcomeError ??= error;
+    else batch.rejection = error;
     this.#lastFailure = error;
-    if (isTopicDenied(error)) this.#denied(error);
-    this.#route?.failed(attempt.asked.address, error);
-    const isDoubted = this.#route?.doubts(attempt.asked.address, error) === true;
-    const mayGo =
-      isDoubted ||
-      maySendAgain(error, this.#effect) ||
-      this.#isBehindAnother(error) ||
+    if (isUnknownTopic(error)) this.#onUnknownTopic(error);
+    this.#route?.failed(attempt.target.address, error);
+    const isUnconfirmed = this.#route?.needsConfirmation(attempt.target.address, error) === true;
+    const isRetriable =
+      isUnconfirmed ||
+      canRetry(error, this.#effect) ||
+      this.#followsFailedBatch(error) ||
       canSplit(batch, error);
-    if (mayGo && !this.#context.isClosed() && batch.deadlineMs > performance.now()) this.#failed.push(batch);
-    else this.#giveUp(batch, error);
+    if (isRetriable && !this.#context.isClosed() && batch.deadlineMs > performance.now())
+      this.#failed.push(batch);
+    else this.#fail(batch, error);
   }
 
   /**
    * Invalidates the topic's metadata after an unknown-topic error. If the topic was recreated, also fails the
    * queued batches, because they were partitioned for the old topic.
    */
-  #denied(error: BellwetherError): void {
-    this.#context.denied(this.ref.topic, this.topicId);
+  #onUnknownTopic(error: BellwetherError): void {
+    this.#context.onUnknownTopic(this.ref.topic, this.topicId);
     if (error.reason !== 'UNKNOWN_TOPIC_ID') return;
     this.abandon(error);
     this.topicId = '';
   }
 
   /** Returns whether a batch was rejected as out of order only because an earlier batch had failed. */
-  #isBehindAnother({ reason }: { readonly reason: string }): boolean {
+  #followsFailedBatch({ reason }: { readonly reason: string }): boolean {
     return reason === 'OUT_OF_ORDER_SEQUENCE' && (this.#failed.length > 0 || this.#hasGap);
   }
 
-  #giveUp(batch: PendingBatch, error: BellwetherError): void {
+  #fail(batch: PendingBatch, error: BellwetherError): void {
     if (batch.producer !== undefined) this.#hasGap = true;
-    batch.reject(verdict(batch, error));
+    batch.reject(finalError(batch, error));
     this.#context.settled(batch);
   }
 
@@ -256,11 +257,11 @@ export class PartitionQueue implements Pumped {
    * Bumps the producer epoch to recover from a sequence gap. Batches with an unknown outcome are failed, because
    * the broker could not deduplicate them under the new epoch.
    */
-  #bridgeGap(): void {
+  #bumpEpoch(): void {
     this.#hasGap = false;
     if (this.#sequence?.bump() !== true) this.#sequence = undefined;
     for (const batch of this.#waiting) {
-      if (batch.doubt !== undefined) this.#giveUp(batch, batch.doubt);
+      if (batch.unknownOutcomeError !== undefined) this.#fail(batch, batch.unknownOutcomeError);
       batch.producer = undefined;
     }
     this.#waiting = this.#waiting.filter(({ isSettled }) => !isSettled);
@@ -271,41 +272,45 @@ export class PartitionQueue implements Pumped {
   async #recover(): Promise<void> {
     const failed = this.#failed.sort((a, b) => a.serial - b.serial);
     this.#failed = [];
-    const again = failed.flatMap((batch) => this.#divided(batch));
+    const again = failed.flatMap((batch) => this.#splitIfTooLarge(batch));
     this.#waiting = [...again, ...this.#waiting];
     // Renumber the batches to match the new queue order. This is safe because none is in flight.
     for (const batch of this.batches) batch.serial = this.#serial++;
     this.#leader = undefined;
-    if (again.length === failed.length) await this.#pauseAfter(this.#lastFailure);
-    this.pump();
+    if (again.length === failed.length) await this.#backOff(this.#lastFailure);
+    this.drain();
   }
 
   /** Returns the parts of `batch` if it was rejected as too large, and otherwise the batch itself. */
-  #divided(batch: PendingBatch): readonly PendingBatch[] {
-    const { refusal } = batch;
-    if (refusal === undefined || !canSplit(batch, refusal)) return [batch];
-    const bytesMax = acceptableBytes(batch, refusal);
-    if (namesLimit(refusal)) this.#bound.refused(bytesMax, performance.now());
+  #splitIfTooLarge(batch: PendingBatch): readonly PendingBatch[] {
+    const { rejection } = batch;
+    if (rejection === undefined || !canSplit(batch, rejection)) return [batch];
+    const bytesMax = acceptableBytes(batch, rejection);
+    if (includesLimit(rejection)) this.#sizeLimit.onRejected(bytesMax, performance.now());
     void batch.settled.then(() => this.#context.settled(batch));
     return batch.split(bytesMax);
   }
 
   /** Reports the retry and backs off, unless the error can be retried immediately on another broker. */
-  async #pauseAfter(error: BellwetherError | undefined): Promise<void> {
+  async #backOff(error: BellwetherError | undefined): Promise<void> {
     if (error !== undefined) this.#context.retried(error, this.batches[0]);
-    if (error !== undefined && isElsewhereAtOnce(error) && this.#hops < HOPS_WITHOUT_PAUSE_MAX) {
-      this.#hops += 1;
+    if (
+      error !== undefined &&
+      shouldRetryImmediately(error) &&
+      this.#immediateRetries < IMMEDIATE_RETRIES_MAX
+    ) {
+      this.#immediateRetries += 1;
       return;
     }
-    this.#hops = 0;
-    this.#isFinding = true;
-    await this.#context.sleep(pauseMs(this.#pauses, Math.random()));
-    this.#isFinding = false;
-    this.#pauses += 1;
+    this.#immediateRetries = 0;
+    this.#isFindingLeader = true;
+    await this.#context.sleep(backoffMs(this.#backoffs, Math.random()));
+    this.#isFindingLeader = false;
+    this.#backoffs += 1;
   }
 
   async #findLeader(): Promise<void> {
-    this.#isFinding = true;
+    this.#isFindingLeader = true;
     this.#route ??= this.#context.routeTo(this.ref);
     let address: string | undefined;
     try {
@@ -314,27 +319,27 @@ export class PartitionQueue implements Pumped {
       const timeoutMs = Math.max(1, deadlineMs - performance.now());
       address = await this.#route.next(timeoutMs);
       const stream = await this.#context.openStream(address, timeoutMs);
-      this.#leader = { stream, asked: this.#route.asked ?? { ref: this.ref, address, term: undefined } };
-      this.#isFinding = false;
+      this.#leader = { stream, target: this.#route.target ?? { ref: this.ref, address, term: undefined } };
+      this.#isFindingLeader = false;
     } catch (error) {
-      await this.#notFound(address, fromServiceError(error));
+      await this.#onLookupFailure(address, fromServiceError(error));
     }
-    this.pump();
+    this.drain();
   }
 
-  async #notFound(address: string | undefined, failure: BellwetherError): Promise<void> {
+  async #onLookupFailure(address: string | undefined, failure: BellwetherError): Promise<void> {
     this.#route?.failed(address, failure);
-    this.#isFinding = false;
+    this.#isFindingLeader = false;
     if (this.#context.isClosed()) this.abandon(closedError());
-    else if (!maySendAgain(failure, 'read')) {
-      if (isTopicDenied(failure)) this.#context.denied(this.ref.topic, this.topicId);
+    else if (!canRetry(failure, 'read')) {
+      if (isUnknownTopic(failure)) this.#context.onUnknownTopic(this.ref.topic, this.topicId);
       this.abandon(failure);
     } else {
       // Prefer an earlier broker error to a lookup that was cut short by the deadline, because it is more
       // informative.
       const isCut = failure.reason === 'CONNECTION_FAILED';
-      for (const batch of this.batches) batch.refusal = (isCut ? batch.refusal : undefined) ?? failure;
-      await this.#pauseAfter(failure);
+      for (const batch of this.batches) batch.rejection = (isCut ? batch.rejection : undefined) ?? failure;
+      await this.#backOff(failure);
     }
   }
 
@@ -346,6 +351,6 @@ export class PartitionQueue implements Pumped {
   }
 }
 
-function isTopicDenied({ reason }: BellwetherError): boolean {
+function isUnknownTopic({ reason }: BellwetherError): boolean {
   return reason === 'UNKNOWN_TOPIC_ID' || reason === 'UNKNOWN_TOPIC_OR_PARTITION';
 }

@@ -1,18 +1,18 @@
 /** A producer batch for one partition, with a single promise for all of its records. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { LISTED_RECORDS_MAX } from '../../base/limits.js';
-import { BatchBuilder, type BatchMemory } from '../../records/batch-builder.js';
+import { BatchBuilder, type BatchAllocator } from '../../records/batch-builder.js';
 import { decodeRecordBatch } from '../../records/batch-decode.js';
 import { BATCH_HEADER_BYTES, type BatchProducer } from '../../records/batch-header.js';
 import type { LogRecord } from '../../records/log-record.js';
 import { HEADROOM_BYTES } from './batch-memory.js';
 import type { Compressor } from '../records/compression.js';
 import { partitionName } from '../routing/metadata-cache.js';
-import { placeBehind } from './producer-sequence.js';
-import type { PartitionRef } from '../types/types-base.js';
+import { advanceSequence } from './producer-sequence.js';
+import type { PartitionRef } from '../types/base.js';
 
 /** Log position of an acknowledged batch. */
-export interface BatchPlace {
+export interface BatchPosition {
   /** Offset of the first record, or -1 if `acks` is 0. */
   readonly baseOffset: number;
   readonly term: number;
@@ -29,27 +29,33 @@ export interface Sendable {
 export class PendingBatch {
   /** Position of the batch in its partition's send order. */
   serial: number;
-  readonly settled: Promise<BatchPlace>;
+  readonly settled: Promise<BatchPosition>;
   readonly createdMs: number;
   readonly deadlineMs: number;
   /** Producer ID, epoch and base sequence. They are assigned on the first send and reused for retries. */
   producer: BatchProducer | undefined;
   /** First error with outcome UNKNOWN. If it is set, the batch may be in the log. */
-  doubt: BellwetherError | undefined;
+  unknownOutcomeError: BellwetherError | undefined;
   /** Most recent error from an attempt that did not append the batch. */
-  refusal: BellwetherError | undefined;
+  rejection: BellwetherError | undefined;
   isSettled = false;
   /** Smaller batches into which this batch was split. Set before `settled` resolves. */
   parts: readonly PendingBatch[] | undefined;
   #sends = 0;
-  readonly #memory: BatchMemory;
+  readonly #memory: BatchAllocator;
   readonly #builder: BatchBuilder;
   #compressed: { readonly compression: number; readonly body: Uint8Array } | undefined;
   #compressing: Promise<void> | undefined;
-  #resolve: (place: BatchPlace) => void = () => undefined;
+  #resolve: (position: BatchPosition) => void = () => undefined;
   #reject: (error: BellwetherError) => void = () => undefined;
 
-  constructor(serial: number, bytesMax: number, memory: BatchMemory, createdMs: number, deadlineMs: number) {
+  constructor(
+    serial: number,
+    bytesMax: number,
+    memory: BatchAllocator,
+    createdMs: number,
+    deadlineMs: number,
+  ) {
     this.serial = serial;
     this.createdMs = createdMs;
     this.deadlineMs = deadlineMs;
@@ -118,7 +124,7 @@ export class PendingBatch {
       if (last?.tryAppend(record) === true) continue;
       before += last?.recordCount ?? 0;
       const part = new PendingBatch(this.serial, bytesMax, this.#memory, this.createdMs, this.deadlineMs);
-      if (this.producer !== undefined) part.producer = placeBehind(this.producer, before);
+      if (this.producer !== undefined) part.producer = advanceSequence(this.producer, before);
       part.tryAppend(record);
       parts.push(part);
     }
@@ -130,11 +136,11 @@ export class PendingBatch {
   }
 
   /** Completes the batch after the broker has acknowledged it. */
-  resolve(place: BatchPlace): void {
+  resolve(position: BatchPosition): void {
     this.isSettled = true;
     // Do not reuse the buffer of a retried batch, because the stream of an earlier attempt may still be reading it.
     if (this.#sends === 1) this.#builder.release();
-    this.#resolve(place);
+    this.#resolve(position);
   }
 
   reject(error: BellwetherError): void {
@@ -161,14 +167,21 @@ export function sendTimeout(ref: PartitionRef, ahead: BellwetherError | undefine
  * Selects the error to report for a batch whose final failure was `last`. An earlier UNKNOWN outcome takes
  * precedence.
  */
-export function verdict({ doubt, refusal }: PendingBatch, last: BellwetherError): BellwetherError {
-  if (doubt !== undefined && doubt !== last) {
-    return new BellwetherError(doubt.reason, `${doubt.message}; then ${last.reason}: ${last.message}`, {
-      metadata: doubt.metadata,
-      leaderHint: last.leaderHint ?? doubt.leaderHint,
-      cause: last,
-    });
+export function finalError(
+  { unknownOutcomeError, rejection }: PendingBatch,
+  last: BellwetherError,
+): BellwetherError {
+  if (unknownOutcomeError !== undefined && unknownOutcomeError !== last) {
+    return new BellwetherError(
+      unknownOutcomeError.reason,
+      `${unknownOutcomeError.message}; then ${last.reason}: ${last.message}`,
+      {
+        metadata: unknownOutcomeError.metadata,
+        leaderHint: last.leaderHint ?? unknownOutcomeError.leaderHint,
+        cause: last,
+      },
+    );
   }
   // The error that blocked the batch is more informative than the timeout.
-  return last.reason === 'SEND_TIMEOUT' ? (refusal ?? last) : last;
+  return last.reason === 'SEND_TIMEOUT' ? (rejection ?? last) : last;
 }

@@ -31,20 +31,20 @@ export interface StreamedBatch {
 
 export function encodeStreamedBatch(batch: StreamedBatch): Buffer {
   const { recordBatch, headroomBytes } = batch;
-  const frontBytes = frontSize(batch);
+  const frontBytes = prefixSize(batch);
   if (headroomBytes >= frontBytes) {
     const { buffer, byteOffset, length } = recordBatch;
     const bytes = Buffer.from(buffer, byteOffset - frontBytes, frontBytes + length);
-    writeFront(bytes, batch, frontBytes);
+    writePrefix(bytes, batch, frontBytes);
     return bytes;
   }
   const bytes = Buffer.allocUnsafe(frontBytes + recordBatch.length);
-  writeFront(bytes, batch, frontBytes);
+  writePrefix(bytes, batch, frontBytes);
   bytes.set(recordBatch, frontBytes);
   return bytes;
 }
 
-function frontSize(batch: StreamedBatch): number {
+function prefixSize(batch: StreamedBatch): number {
   return (
     numberFieldSize(batch.requestId) +
     textFieldSize(batch.topic) +
@@ -57,7 +57,7 @@ function frontSize(batch: StreamedBatch): number {
 }
 
 /** Writes all fields that precede the batch bytes. The record batch is encoded as the last field. */
-function writeFront(bytes: Buffer, batch: StreamedBatch, frontBytes: number): void {
+function writePrefix(bytes: Buffer, batch: StreamedBatch, frontBytes: number): void {
   let at = writeNumberField(bytes, 0, REQUEST_TAG.REQUEST_ID, batch.requestId);
   at = writeTextField(bytes, at, REQUEST_TAG.TOPIC, batch.topic);
   at = writeNumberField(bytes, at, REQUEST_TAG.PARTITION, batch.partition);

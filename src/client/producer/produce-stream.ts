@@ -9,31 +9,31 @@ import { BellwetherError } from '../../errors/bellwether-error.js';
 import { decodeProduceStreamResponse } from '../../wire/produce-stream-codec.js';
 import { fromServiceError, fromStatus } from '../../wire/status.js';
 import type { Connection } from '../network/broker-pool.js';
-import { failedOn } from '../network/call.js';
+import { connectionError } from '../network/call.js';
 import type { Lifetime } from '../base/lifetime.js';
 import { encodeStreamedBatch } from './produce-codec.js';
 import type { StreamedBatch } from './produce-codec.js';
 
 /** Maximum number of in-flight bytes per stream. The broker stops reading the stream at this limit. */
-const UNANSWERED_BYTES_MAX = 4 * 1024 * 1024;
+const IN_FLIGHT_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Number of in-flight batches at which a partially filled batch waits for a response instead of being sent. */
 const EAGER_BATCHES_MAX = 4;
 
 /** Maximum number of in-flight batches per stream. The broker stops reading the stream at this limit. */
-const UNANSWERED_BATCHES_MAX = 1000;
+const IN_FLIGHT_BATCHES_MAX = 1000;
 
 /** Idle time in milliseconds after which a stream is closed, because an open stream keeps the process alive. */
 const IDLE_MS_MAX = 200;
 
 /** Result of sending one batch. */
-export type Answer =
+export type BatchResult =
   | { readonly ok: true; readonly baseOffset: number; readonly term: number }
   | { readonly ok: false; readonly error: BellwetherError };
 
-interface Unanswered {
+interface InFlightRequest {
   readonly sizeBytes: number;
-  readonly settle: (answer: Answer) => void;
+  readonly settle: (result: BatchResult) => void;
 }
 
 /**
@@ -44,19 +44,19 @@ export class ProduceStream {
   readonly address: string;
   readonly #connection: Connection;
   readonly #call: ClientDuplexStream<StreamedBatch, ProduceStreamResponse>;
-  readonly #onRoom: () => void;
-  readonly #forget: () => void;
-  readonly #unanswered = new Map<number, Unanswered>();
-  #unansweredBytes = 0;
+  readonly #onCapacity: () => void;
+  readonly #unregister: () => void;
+  readonly #inFlight = new Map<number, InFlightRequest>();
+  #inFlightBytes = 0;
   #nextId = 1;
   readonly #idle: NodeJS.Timeout;
   #isEnding = false;
   #ended: BellwetherError | undefined;
 
-  constructor(lifetime: Lifetime, connection: Connection, onRoom: () => void) {
+  constructor(lifetime: Lifetime, connection: Connection, onCapacity: () => void) {
     this.address = connection.address;
     this.#connection = connection;
-    this.#onRoom = onRoom;
+    this.#onCapacity = onCapacity;
     const { path } = LogServiceService.produceStream;
     this.#call = connection.client.makeBidiStreamRequest(
       path,
@@ -64,12 +64,12 @@ export class ProduceStream {
       decodeProduceStreamResponse,
       new Metadata(),
     );
-    this.#forget = lifetime.onClose(() => this.#call.cancel());
+    this.#unregister = lifetime.onClose(() => this.#call.cancel());
     connection.enter();
     this.#idle = setTimeout(() => {
-      if (this.#unanswered.size === 0) this.end();
+      if (this.#inFlight.size === 0) this.end();
     }, IDLE_MS_MAX).unref();
-    this.#call.on('data', (response: ProduceStreamResponse) => this.#answered(response));
+    this.#call.on('data', (response: ProduceStreamResponse) => this.#onResponse(response));
     this.#call.on('error', (error) => this.#end(fromServiceError(error)));
     this.#call.on('end', () => this.#end(new BellwetherError('CONNECTION_LOST', 'the stream was closed')));
   }
@@ -80,19 +80,19 @@ export class ProduceStream {
   }
 
   /** Returns whether a batch can be sent now. `canGrow` is true for a batch that is not yet full. */
-  hasRoom(canGrow: boolean): boolean {
-    const { size } = this.#unanswered;
+  hasCapacity(canGrow: boolean): boolean {
+    const { size } = this.#inFlight;
     if (canGrow) return size < EAGER_BATCHES_MAX;
-    return this.#unansweredBytes < UNANSWERED_BYTES_MAX && size < UNANSWERED_BATCHES_MAX;
+    return this.#inFlightBytes < IN_FLIGHT_BYTES_MAX && size < IN_FLIGHT_BATCHES_MAX;
   }
 
   /** Sends a batch on the stream, which must be open. `settle` is called exactly once, asynchronously. */
-  send(batch: Omit<StreamedBatch, 'requestId'>, settle: (answer: Answer) => void): void {
+  send(batch: Omit<StreamedBatch, 'requestId'>, settle: (result: BatchResult) => void): void {
     const requestId = this.#nextId;
     this.#nextId += 1;
     const sizeBytes = batch.recordBatch.length;
-    this.#unanswered.set(requestId, { sizeBytes, settle });
-    this.#unansweredBytes += sizeBytes;
+    this.#inFlight.set(requestId, { sizeBytes, settle });
+    this.#inFlightBytes += sizeBytes;
     this.#call.write({ ...batch, requestId });
   }
 
@@ -103,29 +103,29 @@ export class ProduceStream {
     this.#call.end();
   }
 
-  #answered({ requestId, baseOffset, term, error }: ProduceStreamResponse): void {
-    const unanswered = this.#unanswered.get(requestId);
-    if (unanswered === undefined) return;
-    this.#unanswered.delete(requestId);
-    this.#unansweredBytes -= unanswered.sizeBytes;
-    if (this.#unanswered.size === 0) this.#idle.refresh();
-    unanswered.settle(
+  #onResponse({ requestId, baseOffset, term, error }: ProduceStreamResponse): void {
+    const request = this.#inFlight.get(requestId);
+    if (request === undefined) return;
+    this.#inFlight.delete(requestId);
+    this.#inFlightBytes -= request.sizeBytes;
+    if (this.#inFlight.size === 0) this.#idle.refresh();
+    request.settle(
       error === undefined ? { ok: true, baseOffset, term } : { ok: false, error: fromStatus(error) },
     );
-    this.#onRoom();
+    this.#onCapacity();
   }
 
   #end(cause: BellwetherError): void {
     if (this.#ended !== undefined) return;
     clearTimeout(this.#idle);
-    this.#forget();
+    this.#unregister();
     this.#connection.leave();
     this.#ended = streamClosedError(this.#connection, cause);
-    const lost = [...this.#unanswered.values()];
-    this.#unanswered.clear();
-    this.#unansweredBytes = 0;
+    const lost = [...this.#inFlight.values()];
+    this.#inFlight.clear();
+    this.#inFlightBytes = 0;
     for (const { settle } of lost) settle({ ok: false, error: this.#ended });
-    this.#onRoom();
+    this.#onCapacity();
   }
 }
 
@@ -135,7 +135,8 @@ export class ProduceStream {
  */
 function streamClosedError(connection: Connection, cause: BellwetherError): BellwetherError {
   if (cause.reason === 'TOO_MANY_STREAMS') return cause;
-  if (cause.reason === 'CONNECTION_FAILED' || cause.outcome === 'UNKNOWN') return failedOn(connection, cause);
+  if (cause.reason === 'CONNECTION_FAILED' || cause.outcome === 'UNKNOWN')
+    return connectionError(connection, cause);
   const { address } = connection;
   const message = `the stream to ${address} closed without a response: ${cause.message}`;
   return new BellwetherError('CONNECTION_LOST', message, {

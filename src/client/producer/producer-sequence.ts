@@ -12,8 +12,8 @@ const SEQUENCES = 2 ** 31;
 const EPOCH_MAX = 32_767;
 
 /** Returns a copy of `producer` whose base sequence is advanced by `recordCount`. */
-export function placeBehind(place: BatchProducer, recordCount: number): BatchProducer {
-  return { ...place, baseSequence: (place.baseSequence + recordCount) % SEQUENCES };
+export function advanceSequence(producer: BatchProducer, recordCount: number): BatchProducer {
+  return { ...producer, baseSequence: (producer.baseSequence + recordCount) % SEQUENCES };
 }
 
 /** Allocates the sequence numbers of one partition. */

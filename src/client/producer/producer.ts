@@ -5,8 +5,8 @@
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { invariant } from '../../base/invariant.js';
 import type { LogRecord } from '../../records/log-record.js';
-import { RecycledMemory } from './batch-memory.js';
-import { checkList, checkText } from '../base/checked-argument.js';
+import { BufferPool } from './batch-memory.js';
+import { checkList, checkString } from '../base/checked-argument.js';
 import { checkedOption, checkNames, isObject } from '../base/checked-option.js';
 import { compressorFor } from '../records/compression.js';
 import { toWireAcks } from '../base/convert.js';
@@ -15,15 +15,15 @@ import { LeaderStreams } from './leader-streams.js';
 import { closedError } from '../base/lifetime.js';
 import type { Lifetime } from '../base/lifetime.js';
 import { partitionName } from '../routing/metadata-cache.js';
-import { checkedPartition, copyFrom, memoryOf, ownCopy, toLogRecord } from '../records/outgoing.js';
+import { checkedPartition, copyFrom, estimatedBytes, deepCopy, toLogRecord } from '../records/outgoing.js';
 import { toLogRecords, toOutgoing } from '../records/outgoing.js';
 import type { Outgoing } from '../records/outgoing.js';
 import { PartitionQueue } from './partition-queue.js';
 import type { PendingBatch } from './pending-batch.js';
-import type { Pumped, QueueContext } from './queue-context.js';
+import type { DrainableQueue, QueueContext } from './queue-context.js';
 import { SendBuffer } from './send-buffer.js';
-import { place, SentRuns } from './sent-runs.js';
-import type { Taken } from './send-buffer.js';
+import { awaitPosition, SentRuns } from './sent-runs.js';
+import type { BufferedRecord } from './send-buffer.js';
 import type { Session } from '../routing/session.js';
 import { TIMEOUT_MAX_MS } from '../base/call-options.js';
 import { TopicPartitioners } from './topic-partitioners.js';
@@ -35,11 +35,11 @@ import type {
   ProducerOptions,
   RecordPlace,
   SettledRange,
-} from '../types/types-producer.js';
-import type { PartitionRef } from '../types/types-base.js';
+} from '../types/producer.js';
+import type { PartitionRef } from '../types/base.js';
 
 /** Interval between delivery timeout checks while records are pending, in milliseconds. */
-const DEADLINE_LOOK_MS = 100;
+const DEADLINE_CHECK_INTERVAL_MS = 100;
 
 /** Maximum number of in-flight batches per partition. Brokers deduplicate only a producer's last five batches. */
 const IN_FLIGHT_MAX = 5;
@@ -80,8 +80,8 @@ class BatchingProducer implements Producer {
    * Queues to drain after the current event loop iteration, so that records sent in the same iteration share a
    * batch.
    */
-  readonly #touched = new Set<Pumped>();
-  #pumps = false;
+  readonly #queuesToDrain = new Set<DrainableQueue>();
+  #isDrainScheduled = false;
   #id: Promise<ProducerIdentity> | undefined;
   #deadlineTimer: NodeJS.Timeout | undefined;
   #closing: Promise<void> | undefined;
@@ -110,7 +110,7 @@ class BatchingProducer implements Producer {
     this.#context = {
       acks: toWireAcks(acks),
       batchBytes: checkedOption('batchBytes', batchBytes, KIB, MIB),
-      memory: new RecycledMemory(batchBytes),
+      memory: new BufferPool(batchBytes),
       deliveryTimeoutMs: this.#deliveryTimeoutMs,
       lingers: lingerMs > 0,
       inFlightMax: IN_FLIGHT_MAX,
@@ -128,23 +128,23 @@ class BatchingProducer implements Producer {
   async send(topic: string, record: OutgoingRecord): Promise<RecordPlace> {
     const logRecord = toLogRecord(record);
     const { partition } = record;
-    const taken = this.#takeAtOnce(topic, logRecord, partition);
-    return place(taken ?? (await this.#takeInTurn(topic, ownCopy(logRecord), partition)));
+    const taken = this.#bufferImmediately(topic, logRecord, partition);
+    return awaitPosition(taken ?? (await this.#bufferWhenAvailable(topic, deepCopy(logRecord), partition)));
   }
 
   trySend(topic: string, record: OutgoingRecord): Promise<RecordPlace> | undefined {
     this.#checkSend(topic);
-    const taken = this.#buffer.isWaitedFor
+    const taken = this.#buffer.hasWaiters
       ? undefined
-      : this.#take(topic, toLogRecord(record), record.partition);
-    return taken === undefined ? undefined : place(taken);
+      : this.#tryBuffer(topic, toLogRecord(record), record.partition);
+    return taken === undefined ? undefined : awaitPosition(taken);
   }
 
   async sendAll(topic: string, records: readonly OutgoingRecord[]): Promise<readonly AppendedRange[]> {
     checkList('records', records);
-    checkText('topic', topic);
+    checkString('topic', topic);
     const runs = new SentRuns();
-    await this.#takeAll(topic, records, toLogRecords(records), runs, (error) => {
+    await this.#bufferAll(topic, records, toLogRecords(records), runs, (error) => {
       throw error;
     });
     return runs.acknowledged();
@@ -152,20 +152,20 @@ class BatchingProducer implements Producer {
 
   async sendAllSettled(topic: string, records: readonly OutgoingRecord[]): Promise<readonly SettledRange[]> {
     checkList('records', records);
-    checkText('topic', topic);
+    checkString('topic', topic);
     const runs = new SentRuns();
-    await this.#takeAll(topic, records, toOutgoing(records), runs, (error, partition) => {
-      runs.refused(partition, error);
+    await this.#bufferAll(topic, records, toOutgoing(records), runs, (error, partition) => {
+      runs.rejected(partition, error);
     });
     return runs.settled();
   }
 
   async flush(): Promise<void> {
-    while (this.#buffer.isWaitedFor || this.#buffer.batches.length > 0) {
+    while (this.#buffer.hasWaiters || this.#buffer.batches.length > 0) {
       const batches = this.#buffer.batches;
       this.#sealAll();
       await Promise.allSettled(batches.map(({ settled }) => settled));
-      if (!this.#buffer.isWaitedFor) return;
+      if (!this.#buffer.hasWaiters) return;
       await this.#lifetime.sleep(1); // Waiting sends are admitted as buffer space is freed.
     }
   }
@@ -186,11 +186,17 @@ class BatchingProducer implements Producer {
    * Appends a record to its partition's batch. Returns undefined if the buffer is full or the topic's metadata is
    * not loaded.
    */
-  #take(topic: string, record: LogRecord, named: number | undefined): Taken | undefined {
-    const bytes = memoryOf(record);
-    if (!this.#buffer.hasRoom(bytes)) return undefined;
+  #tryBuffer(
+    topic: string,
+    record: LogRecord,
+    explicitPartition: number | undefined,
+  ): BufferedRecord | undefined {
+    const bytes = estimatedBytes(record);
+    if (!this.#buffer.hasSpace(bytes)) return undefined;
     const partition =
-      named === undefined ? this.#topics.partitionOf(topic, record.key) : checkedPartition(named);
+      explicitPartition === undefined
+        ? this.#topics.partitionOf(topic, record.key)
+        : checkedPartition(explicitPartition);
     if (partition === undefined) return undefined;
     const batch = this.#queueOf({ topic, partition }).append(record, performance.now());
     this.#buffer.add(batch, bytes);
@@ -201,43 +207,51 @@ class BatchingProducer implements Producer {
    * Buffers records in order, waiting for space if necessary. `outgoing` holds the converted record, or the
    * validation error, for each entry of `given`.
    */
-  async #takeAll(
+  async #bufferAll(
     topic: string,
     given: readonly OutgoingRecord[],
     outgoing: Outgoing[],
     runs: SentRuns,
-    refused: (error: unknown, partition: number | undefined) => void,
+    onRejected: (error: unknown, partition: number | undefined) => void,
   ): Promise<void> {
     const partitions = given.map((record) => (isObject(record) ? record.partition : undefined));
-    let isOwn = false;
+    let isCopied = false;
     for (const [index, partition] of partitions.entries()) {
       try {
-        let taken = this.#takeAtOnce(topic, sendable(outgoing[index]), partition);
+        let taken = this.#bufferImmediately(topic, sendable(outgoing[index]), partition);
         if (taken === undefined) {
           // Copy the remaining records before the first await, because the caller can then modify its buffers.
-          if (!isOwn) copyFrom(outgoing, index);
-          isOwn = true;
-          taken = await this.#takeInTurn(topic, sendable(outgoing[index]), partition);
+          if (!isCopied) copyFrom(outgoing, index);
+          isCopied = true;
+          taken = await this.#bufferWhenAvailable(topic, sendable(outgoing[index]), partition);
         }
         runs.taken(taken);
       } catch (error) {
-        refused(error, partition);
+        onRejected(error, partition);
       }
     }
   }
 
   /** Buffers a record immediately. Returns undefined if that is not possible or earlier sends are still waiting. */
-  #takeAtOnce(topic: string, record: LogRecord, named: number | undefined): Taken | undefined {
+  #bufferImmediately(
+    topic: string,
+    record: LogRecord,
+    explicitPartition: number | undefined,
+  ): BufferedRecord | undefined {
     this.#checkSend(topic);
-    return this.#buffer.isWaitedFor ? undefined : this.#take(topic, record, named);
+    return this.#buffer.hasWaiters ? undefined : this.#tryBuffer(topic, record, explicitPartition);
   }
 
-  async #takeInTurn(topic: string, record: LogRecord, named: number | undefined): Promise<Taken> {
+  async #bufferWhenAvailable(
+    topic: string,
+    record: LogRecord,
+    explicitPartition: number | undefined,
+  ): Promise<BufferedRecord> {
     this.#checkSend(topic);
-    const take = (): Taken | undefined => this.#take(topic, record, named);
-    const taken = this.#buffer.isWaitedFor ? undefined : take();
+    const take = (): BufferedRecord | undefined => this.#tryBuffer(topic, record, explicitPartition);
+    const taken = this.#buffer.hasWaiters ? undefined : take();
     if (taken !== undefined) return taken;
-    this.#lookAtDeadlines();
+    this.#scheduleDeadlineCheck();
     return this.#buffer.wait(take, performance.now() + this.#deliveryTimeoutMs);
   }
 
@@ -271,7 +285,7 @@ class BatchingProducer implements Producer {
   }
 
   #checkSend(topic: string): void {
-    checkText('topic', topic);
+    checkString('topic', topic);
     if (this.#lifetime.closed && this.#closing === undefined) throw closedError();
     if (this.#closing !== undefined) throw closedError('producer');
   }
@@ -285,47 +299,47 @@ class BatchingProducer implements Producer {
       isClosed: () => lifetime.closed,
       routeTo: (ref: PartitionRef) => session.leaderOf(ref),
       openStream: (address: string, timeoutMs: number) => streams.open(address, timeoutMs),
-      beginAttempt: (...[asked, effect]: Parameters<QueueContext['beginAttempt']>) =>
-        session.beginAttempt(asked, effect),
+      beginAttempt: (...[target, effect]: Parameters<QueueContext['beginAttempt']>) =>
+        session.beginAttempt(target, effect),
       endAttempt: (attempt: Parameters<QueueContext['endAttempt']>[0]) => session.endAttempt(attempt),
       sleep: (pauseMs: number) => lifetime.sleep(pauseMs),
       retried: (error: BellwetherError, oldest: PendingBatch | undefined) => {
         if (oldest !== undefined) session.retried(error, performance.now() - oldest.createdMs);
       },
-      whenRoom: (...[stream, queue, canGrow]: Parameters<QueueContext['whenRoom']>) =>
-        streams.whenRoom(stream, queue, canGrow),
-      began: (queue: Pumped, batch: PendingBatch) => this.#began(queue, batch),
-      sealed: (queue: Pumped) => this.#topics.sealed(queue.ref),
+      drainWhenWritable: (...[stream, queue, canGrow]: Parameters<QueueContext['drainWhenWritable']>) =>
+        streams.drainWhenWritable(stream, queue, canGrow),
+      onBatchCreated: (queue: DrainableQueue, batch: PendingBatch) => this.#onBatchCreated(queue, batch),
+      sealed: (queue: DrainableQueue) => this.#topics.sealed(queue.ref),
       settled: (batch: PendingBatch) => this.#buffer.release(batch),
-      denied: (topic: string, topicId: string) => this.#topics.forget(topic, topicId),
+      onUnknownTopic: (topic: string, topicId: string) => this.#topics.invalidate(topic, topicId),
     } satisfies Partial<QueueContext>;
   }
 
-  #began(queue: Pumped, batch: PendingBatch): void {
-    this.#lookAtDeadlines();
-    this.#touch(queue);
+  #onBatchCreated(queue: DrainableQueue, batch: PendingBatch): void {
+    this.#scheduleDeadlineCheck();
+    this.#scheduleDrain(queue);
     if (this.#lingerMs === 0) return;
     this.#lifetime.after(this.#lingerMs, () => {
-      queue.ripen(batch);
-      queue.pump();
+      queue.expireLinger(batch);
+      queue.drain();
     });
   }
 
-  #touch(queue: Pumped): void {
-    this.#touched.add(queue);
-    if (this.#pumps) return;
-    this.#pumps = true;
+  #scheduleDrain(queue: DrainableQueue): void {
+    this.#queuesToDrain.add(queue);
+    if (this.#isDrainScheduled) return;
+    this.#isDrainScheduled = true;
     // If the buffer is empty, drain on the next tick to minimize latency. Otherwise, wait one event loop iteration
     // so that more records can join the batch.
-    if (this.#buffer.bytes === 0) process.nextTick(() => this.#pump());
-    else setImmediate(() => this.#pump());
+    if (this.#buffer.bytes === 0) process.nextTick(() => this.#drain());
+    else setImmediate(() => this.#drain());
   }
 
-  #pump(): void {
-    this.#pumps = false;
-    const touched = [...this.#touched];
-    this.#touched.clear();
-    for (const each of touched) each.pump();
+  #drain(): void {
+    this.#isDrainScheduled = false;
+    const touched = [...this.#queuesToDrain];
+    this.#queuesToDrain.clear();
+    for (const each of touched) each.drain();
   }
 
   get #allQueues(): PartitionQueue[] {
@@ -335,25 +349,25 @@ class BatchingProducer implements Producer {
   #sealAll(): void {
     for (const queue of this.#allQueues) {
       queue.seal();
-      queue.pump();
+      queue.drain();
     }
   }
 
-  #lookAtDeadlines(): void {
+  #scheduleDeadlineCheck(): void {
     this.#deadlineTimer ??= setTimeout(() => {
       this.#deadlineTimer = undefined;
       const nowMs = performance.now();
       this.#buffer.expire(nowMs);
       for (const queue of this.#allQueues) queue.expire(nowMs);
       this.#outdated = this.#outdated.filter(({ batchCount }) => batchCount > 0);
-      if (this.#buffer.bytes > 0 || this.#buffer.isWaitedFor) this.#lookAtDeadlines();
-    }, DEADLINE_LOOK_MS);
+      if (this.#buffer.bytes > 0 || this.#buffer.hasWaiters) this.#scheduleDeadlineCheck();
+    }, DEADLINE_CHECK_INTERVAL_MS);
   }
 
   /** Fails all unsent records when the client closes. */
   #abandon(): void {
     clearTimeout(this.#deadlineTimer);
-    this.#buffer.refuse(closedError());
+    this.#buffer.rejectAll(closedError());
     for (const queue of this.#allQueues) queue.abandon(closedError());
   }
 }

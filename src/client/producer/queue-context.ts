@@ -1,29 +1,29 @@
 /** Interfaces between a producer and its partition queues. */
 import type { Acks } from '../../../gen/bellwether/v1/log_service.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
-import type { BatchMemory } from '../../records/batch-builder.js';
-import type { Asked, Attempt } from '../network/attempt.js';
+import type { BatchAllocator } from '../../records/batch-builder.js';
+import type { AttemptTarget, Attempt } from '../network/attempt.js';
 import type { Compressor } from '../records/compression.js';
 import type { PendingBatch } from './pending-batch.js';
 import type { ProduceStream } from './produce-stream.js';
 import type { Effect } from '../network/retry-policy.js';
 import type { Route } from '../network/retry.js';
-import type { PartitionRef } from '../types/types-base.js';
+import type { PartitionRef } from '../types/base.js';
 
 /** A partition queue, as seen by the components that schedule its sends. */
-export interface Pumped {
+export interface DrainableQueue {
   readonly ref: PartitionRef;
   /** Sends as many batches as the in-flight limits allow. */
-  pump(): void;
+  drain(): void;
   /** Marks `batch` as ready to send because its linger time has expired. */
-  ripen(batch: PendingBatch): void;
+  expireLinger(batch: PendingBatch): void;
 }
 
 /** Settings and callbacks that a producer provides to its partition queues. */
 export interface QueueContext {
   readonly acks: Acks;
   readonly batchBytes: number;
-  readonly memory: BatchMemory;
+  readonly memory: BatchAllocator;
   readonly deliveryTimeoutMs: number;
   readonly lingers: boolean;
   /**
@@ -37,7 +37,7 @@ export interface QueueContext {
   isClosed(): boolean;
   routeTo(ref: PartitionRef): Route;
   openStream(address: string, timeoutMs: number): Promise<ProduceStream>;
-  beginAttempt(asked: Asked, effect: Effect): Attempt;
+  beginAttempt(target: AttemptTarget, effect: Effect): Attempt;
   endAttempt(attempt: Attempt): void;
   sleep(pauseMs: number): Promise<void>;
   /** Called before a retry, with the error and the oldest pending batch. */
@@ -46,12 +46,12 @@ export interface QueueContext {
    * Schedules `queue` to be drained when `stream` has capacity. `canGrow` is true if its next batch is not yet
    * full.
    */
-  whenRoom(stream: ProduceStream, queue: Pumped, canGrow: boolean): void;
+  drainWhenWritable(stream: ProduceStream, queue: DrainableQueue, canGrow: boolean): void;
   /** Called when `queue` creates a batch, so that the producer can schedule a send. */
-  began(queue: Pumped, batch: PendingBatch): void;
+  onBatchCreated(queue: DrainableQueue, batch: PendingBatch): void;
   /** Called when the open batch of `queue` is closed to further records. */
-  sealed(queue: Pumped): void;
+  sealed(queue: DrainableQueue): void;
   settled(batch: PendingBatch): void;
   /** Called when a broker reports that the topic with this ID, or one of its partitions, does not exist. */
-  denied(topic: string, topicId: string): void;
+  onUnknownTopic(topic: string, topicId: string): void;
 }

@@ -6,7 +6,7 @@ import type { PendingBatch } from './pending-batch.js';
 const WAITING_SENDS_MAX = 10_000;
 
 /** Location of a buffered record: its partition, its batch and its index in the batch. */
-export interface Taken {
+export interface BufferedRecord {
   readonly partition: number;
   readonly batch: PendingBatch;
   readonly index: number;
@@ -14,9 +14,9 @@ export interface Taken {
 
 interface WaitingSend {
   /** Tries to buffer the record. Returns undefined if it must keep waiting. */
-  readonly take: () => Taken | undefined;
+  readonly take: () => BufferedRecord | undefined;
   readonly deadlineMs: number;
-  readonly resolve: (taken: Taken) => void;
+  readonly resolve: (taken: BufferedRecord) => void;
   readonly reject: (error: BellwetherError) => void;
 }
 
@@ -36,7 +36,7 @@ export class SendBuffer {
     return this.#bytes;
   }
 
-  get isWaitedFor(): boolean {
+  get hasWaiters(): boolean {
     return this.#waiting.length > 0;
   }
 
@@ -49,7 +49,7 @@ export class SendBuffer {
    * Returns whether `bytes` more bytes fit. An empty buffer always accepts a record, even one that exceeds the
    * limit.
    */
-  hasRoom(bytes: number): boolean {
+  hasSpace(bytes: number): boolean {
     return this.#bytes === 0 || this.#bytes + bytes <= this.#bytesMax;
   }
 
@@ -66,7 +66,7 @@ export class SendBuffer {
   }
 
   /** Queues a send after those that are already waiting, and resolves when `take` succeeds. */
-  wait(take: () => Taken | undefined, deadlineMs: number): Promise<Taken> {
+  wait(take: () => BufferedRecord | undefined, deadlineMs: number): Promise<BufferedRecord> {
     if (this.#waiting.length >= WAITING_SENDS_MAX) {
       const message = `the producer buffer is full (${this.#bytes} bytes) and the limit of ${WAITING_SENDS_MAX} waiting sends has been reached`;
       const metadata = { buffer_bytes: String(this.#bytes), sends_max: String(WAITING_SENDS_MAX) };
@@ -101,14 +101,14 @@ export class SendBuffer {
   expire(nowMs: number): void {
     const [first] = this.#waiting;
     if (first === undefined || first.deadlineMs > nowMs) return;
-    const late = this.#waiting.filter(({ deadlineMs }) => deadlineMs <= nowMs);
+    const expired = this.#waiting.filter(({ deadlineMs }) => deadlineMs <= nowMs);
     this.#waiting = this.#waiting.filter(({ deadlineMs }) => deadlineMs > nowMs);
     const message = 'timed out waiting for space in the producer buffer';
-    for (const { reject } of late) reject(new BellwetherError('SEND_TIMEOUT', message));
+    for (const { reject } of expired) reject(new BellwetherError('SEND_TIMEOUT', message));
   }
 
   /** Rejects all waiting sends with `error`. */
-  refuse(error: BellwetherError): void {
+  rejectAll(error: BellwetherError): void {
     for (const { reject } of this.#waiting.splice(0)) reject(error);
   }
 }

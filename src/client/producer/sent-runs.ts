@@ -3,12 +3,12 @@
  */
 import { invariant } from '../../base/invariant.js';
 import { fromServiceError } from '../../wire/status.js';
-import type { BatchPlace, PendingBatch } from './pending-batch.js';
-import type { Taken } from './send-buffer.js';
-import type { AppendedRange, RecordPlace, SettledRange } from '../types/types-producer.js';
+import type { BatchPosition, PendingBatch } from './pending-batch.js';
+import type { BufferedRecord } from './send-buffer.js';
+import type { AppendedRange, RecordPlace, SettledRange } from '../types/producer.js';
 
 /** Consecutive records in one batch. `index` is the position of the first record in the batch. */
-interface Run extends Taken {
+interface Run extends BufferedRecord {
   count: number;
 }
 
@@ -20,14 +20,14 @@ export class SentRuns {
   readonly #runs: Sent[] = [];
 
   /** Records that the next input record was added to a batch. */
-  taken(taken: Taken): void {
+  taken(taken: BufferedRecord): void {
     const last = this.#runs.at(-1);
     if (last !== undefined && isRun(last) && isNext(last, taken)) last.count += 1;
     else this.#runs.push(runOf(taken));
   }
 
   /** Records that the next input record was rejected. `partition` is set if the caller specified one. */
-  refused(partition: number | undefined, error: unknown): void {
+  rejected(partition: number | undefined, error: unknown): void {
     this.#runs.push(notAcknowledged(partition, 1, error));
   }
 
@@ -37,25 +37,25 @@ export class SentRuns {
    * @throws BellwetherError The error of the first batch that fails.
    */
   async acknowledged(): Promise<AppendedRange[]> {
-    const places = new Map<PendingBatch, BatchPlace>();
-    const runs = await undivided(this.#runs, async (batch) => places.set(batch, await batch.settled));
-    return runs.filter(isRun).map((run) => rangeOf(run, places.get(run.batch)));
+    const positions = new Map<PendingBatch, BatchPosition>();
+    const runs = await resolveSplits(this.#runs, async (batch) => positions.set(batch, await batch.settled));
+    return runs.filter(isRun).map((run) => rangeOf(run, positions.get(run.batch)));
   }
 
   /** Resolves when every record has succeeded or failed. */
   async settled(): Promise<SettledRange[]> {
-    const places = new Map<PendingBatch, BatchPlace>();
+    const positions = new Map<PendingBatch, BatchPosition>();
     const errors = new Map<PendingBatch, unknown>();
-    const runs = await undivided(this.#runs, (batch) =>
+    const runs = await resolveSplits(this.#runs, (batch) =>
       batch.settled.then(
-        (found) => places.set(batch, found),
+        (found) => positions.set(batch, found),
         (error: unknown) => errors.set(batch, error),
       ),
     );
     return runs.map((run) => {
       if (!isRun(run)) return run;
       if (errors.has(run.batch)) return notAcknowledged(run.partition, run.count, errors.get(run.batch));
-      return Object.assign(rangeOf(run, places.get(run.batch)), { error: undefined });
+      return Object.assign(rangeOf(run, positions.get(run.batch)), { error: undefined });
     });
   }
 }
@@ -65,12 +65,12 @@ function isRun(sent: Sent): sent is Run {
 }
 
 /** Creates a run of one record. Avoids object spread, which is slow in Node 20 when it adds a field. */
-function runOf({ partition, batch, index }: Taken): Run {
+function runOf({ partition, batch, index }: BufferedRecord): Run {
   return { partition, batch, index, count: 1 };
 }
 
 /** Returns whether a record directly follows the last record of `run` in the same batch. */
-function isNext(run: Run, { batch, index }: Taken): boolean {
+function isNext(run: Run, { batch, index }: BufferedRecord): boolean {
   return run.batch === batch && run.index + run.count === index;
 }
 
@@ -79,20 +79,20 @@ function isNext(run: Run, { batch, index }: Taken): boolean {
  *
  * @throws BellwetherError if the record's batch fails.
  */
-export async function place(taken: Taken): Promise<RecordPlace> {
+export async function awaitPosition(taken: BufferedRecord): Promise<RecordPlace> {
   const { partition, batch, index } = taken;
   const found = await batch.settled;
   const [part] = partsOf(runOf(taken));
-  if (part !== undefined) return place(part);
+  if (part !== undefined) return awaitPosition(part);
   return { partition, offset: offsetIn(found, index), term: found.term };
 }
 
-function rangeOf({ partition, index, count }: Run, found: BatchPlace | undefined): AppendedRange {
+function rangeOf({ partition, index, count }: Run, found: BatchPosition | undefined): AppendedRange {
   invariant(found !== undefined, 'an acknowledged batch has a log position');
   return { partition, baseOffset: offsetIn(found, index), recordCount: count, term: found.term };
 }
 
-function offsetIn({ baseOffset }: BatchPlace, index: number): number {
+function offsetIn({ baseOffset }: BatchPosition, index: number): number {
   return baseOffset < 0 ? -1 : baseOffset + index;
 }
 
@@ -100,14 +100,14 @@ function offsetIn({ baseOffset }: BatchPlace, index: number): number {
  * Waits for all runs, and replaces the runs of split batches with runs in their parts. Awaits each batch once
  * instead of each run, because keyed records alternate between partitions and can form one run each.
  */
-async function undivided(
+async function resolveSplits(
   runs: readonly Sent[],
   wait: (batch: PendingBatch) => Promise<unknown>,
 ): Promise<readonly Sent[]> {
   const batches = [...new Set(runs.filter(isRun).map(({ batch }) => batch))];
   await Promise.all(batches.map(wait));
   if (batches.every(({ parts }) => parts === undefined)) return runs;
-  return undivided(
+  return resolveSplits(
     runs.flatMap((run) => (isRun(run) && run.batch.parts !== undefined ? partsOf(run) : [run])),
     wait,
   );

@@ -2,7 +2,7 @@
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { CODEC, codecOf, DECOMPRESSED_BYTES_MAX } from '../../wire/codecs.js';
 import { checkedChoice } from '../base/checked-option.js';
-import type { Compression } from '../types/types-producer.js';
+import type { Compression } from '../types/producer.js';
 
 /** Compresses the records of one batch without blocking the event loop. */
 export type Compressor = (

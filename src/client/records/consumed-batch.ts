@@ -15,9 +15,9 @@ import { fromServiceError } from '../../wire/status.js';
 import { decompressed } from './compression.js';
 import { partitionName } from '../routing/metadata-cache.js';
 import { readable } from './received-record.js';
-import type { ConsumedBatch } from '../types/types-consumer.js';
-import type { PartitionRef } from '../types/types-base.js';
-import type { ReadableRecord } from '../types/types-records.js';
+import type { ConsumedBatch } from '../types/consumer.js';
+import type { PartitionRef } from '../types/base.js';
+import type { ReadableRecord } from '../types/records.js';
 
 /** Log start offset and high watermark of the partition when the broker sent the batch. */
 export interface LogEnds {
@@ -57,9 +57,9 @@ export function consumedBatch(
 export function restOf(
   batch: ConsumedBatch,
   records: readonly ReadableRecord[],
-  handedOut: number,
+  deliveredCount: number,
 ): ConsumedBatch | undefined {
-  const rest = records.slice(handedOut);
+  const rest = records.slice(deliveredCount);
   const [first] = rest;
   if (first === undefined) return undefined;
   return { ...batch, baseOffset: first.offset, recordCount: rest.length, records: () => rest };
@@ -80,26 +80,28 @@ export function recordsOf(
   return decoded({ topic, partition, bytes, header: readBatchHeader(bytes) }, fromOffset, maxRecords);
 }
 
-interface PlacedBatch extends PartitionRef {
+interface PartitionBatch extends PartitionRef {
   readonly bytes: Uint8Array;
   readonly header: BatchHeader;
 }
 
-function decoded(batch: PlacedBatch, fromOffset: number, maxRecords: number): ReadableRecord[] {
+function decoded(batch: PartitionBatch, fromOffset: number, maxRecords: number): ReadableRecord[] {
   try {
-    return decodeRecordBatch(plain(batch.bytes, batch.header), asOffset(fromOffset), maxRecords).map(
-      readable,
-    );
+    return decodeRecordBatch(
+      uncompressedBatch(batch.bytes, batch.header),
+      asOffset(fromOffset),
+      maxRecords,
+    ).map(readable);
   } catch (error) {
     throw unreadable(batch, fromServiceError(error));
   }
 }
 
 /** Adds the batch's partition and offsets to a decoding error, so that the caller can skip the batch. */
-function unreadable({ topic, partition, header }: PlacedBatch, error: BellwetherError): BellwetherError {
+function unreadable({ topic, partition, header }: PartitionBatch, error: BellwetherError): BellwetherError {
   const nextOffset = header.baseOffset + header.lastOffsetDelta + 1;
-  const place = `${partitionName({ topic, partition })}, offsets ${header.baseOffset} to ${nextOffset - 1}`;
-  return new BellwetherError(error.reason, `${place}: ${error.message}`, {
+  const location = `${partitionName({ topic, partition })}, offsets ${header.baseOffset} to ${nextOffset - 1}`;
+  return new BellwetherError(error.reason, `${location}: ${error.message}`, {
     metadata: {
       ...error.metadata,
       topic,
@@ -112,15 +114,15 @@ function unreadable({ topic, partition, header }: PlacedBatch, error: Bellwether
 }
 
 /** Returns the batch in uncompressed form, with a recomputed checksum. */
-export function plain(bytes: Uint8Array, header: BatchHeader): Uint8Array {
+export function uncompressedBatch(bytes: Uint8Array, header: BatchHeader): Uint8Array {
   if (header.compression === 0) return bytes;
   const body = decompressed(bytes.subarray(BATCH_HEADER_BYTES), header.compression);
   // Allocate a Buffer so that keys and values have the same type as those of uncompressed batches.
   const batch = Buffer.alloc(BATCH_HEADER_BYTES + body.length);
   batch.set(body, BATCH_HEADER_BYTES);
   const { recordCount, baseTimestampMs, maxTimestampMs, attributes } = header;
-  const kept = attributes & BATCH_ATTRIBUTE.LOG_APPEND_TIME;
-  writeBatchHeader(batch, { recordCount, baseTimestampMs, maxTimestampMs, attributes: kept });
+  const timestampType = attributes & BATCH_ATTRIBUTE.LOG_APPEND_TIME;
+  writeBatchHeader(batch, { recordCount, baseTimestampMs, maxTimestampMs, attributes: timestampType });
   stampProducer(batch, NO_PRODUCER);
   stampBatch(batch, header.baseOffset, header.leaderEpoch);
   return batch;

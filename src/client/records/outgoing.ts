@@ -5,15 +5,15 @@ import { BATCH_HEADER_BYTES } from '../../records/batch-header.js';
 import type { LogRecord, LogRecordHeader } from '../../records/log-record.js';
 import { varintSize } from '../../records/varint.js';
 import { fromServiceError } from '../../wire/status.js';
-import { checkNames, isObject, shown } from '../base/checked-option.js';
-import type { ProducerRecord } from '../types/types-records.js';
+import { checkNames, isObject, formatValue } from '../base/checked-option.js';
+import type { ProducerRecord } from '../types/records.js';
 import { BATCH_BYTES_MAX } from '../../base/limits.js';
 
 /**
  * Estimated record size in bytes up to which the exact batch size is not computed. Apart from header overhead, such
  * a record always fits in a batch.
  */
-const SURE_BYTES_MAX = BATCH_BYTES_MAX - 128;
+const UNCHECKED_BYTES_MAX = BATCH_BYTES_MAX - 128;
 
 /** Estimated overhead per record in bytes, for length prefixes, deltas and JavaScript objects. */
 const RECORD_OVERHEAD_BYTES = 32;
@@ -52,7 +52,7 @@ export function toLogRecords(records: readonly ProducerRecord[]): LogRecord[] {
   return records.map((record, index) => {
     try {
       const logRecord = toLogRecord(record);
-      memoryOf(logRecord);
+      estimatedBytes(logRecord);
       return logRecord;
     } catch (error) {
       if (!(error instanceof BellwetherError)) throw error;
@@ -87,23 +87,23 @@ export function toOutgoing(records: readonly ProducerRecord[]): Outgoing[] {
 export function copyFrom(records: Outgoing[], index: number): void {
   for (let each = index; each < records.length; each += 1) {
     const record = records[each];
-    if (record !== undefined && !(record instanceof BellwetherError)) records[each] = ownCopy(record);
+    if (record !== undefined && !(record instanceof BellwetherError)) records[each] = deepCopy(record);
   }
 }
 
 /** Returns a deep copy of a record. */
-export function ownCopy({ key, value, headers, timestampMs }: LogRecord): LogRecord {
+export function deepCopy({ key, value, headers, timestampMs }: LogRecord): LogRecord {
   const own = (bytes: Uint8Array | undefined) => (bytes === undefined ? undefined : Buffer.from(bytes));
   const ownHeaders = headers.map((header) => ({ key: header.key, value: own(header.value) }));
   return { key: own(key), value: own(value), headers: ownHeaders, timestampMs };
 }
 
 /** Estimates the number of bytes that a record occupies in the producer buffer. */
-export function memoryOf(record: LogRecord): number {
+export function estimatedBytes(record: LogRecord): number {
   const { key, value, headers } = record;
   let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
   for (const header of headers) bytes += header.key.length + (header.value?.length ?? 0);
-  if (bytes > SURE_BYTES_MAX) checkFitsBatch(record);
+  if (bytes > UNCHECKED_BYTES_MAX) checkFitsBatch(record);
   return bytes;
 }
 
@@ -159,7 +159,7 @@ export function checkedPartition(partition: number): number {
   throw invalid('partition', 'must be a non-negative integer', partition);
 }
 
-function invalid(field: string, why: string, got: unknown): BellwetherError {
-  const message = `invalid record: ${field} ${why}, got ${shown(got)}`;
+function invalid(field: string, requirement: string, got: unknown): BellwetherError {
+  const message = `invalid record: ${field} ${requirement}, got ${formatValue(got)}`;
   return new BellwetherError('INVALID_REQUEST', message, { metadata: { field } });
 }

@@ -1,7 +1,7 @@
 /** Record objects that the SDK returns to callers, with methods that decode the value and headers. */
-import type { PartitionRecord } from '../types/types-consumer.js';
-import type { PartitionRef } from '../types/types-base.js';
-import type { ConsumedRecord, ReadableRecord, RecordHeader } from '../types/types-records.js';
+import type { PartitionRecord } from '../types/consumer.js';
+import type { PartitionRef } from '../types/base.js';
+import type { ConsumedRecord, ReadableRecord, RecordHeader } from '../types/records.js';
 
 /** A consumed record. It is a class so that its methods live on the prototype and add no memory per record. */
 class ReceivedRecord implements ReadableRecord {

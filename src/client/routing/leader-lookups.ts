@@ -10,37 +10,37 @@ import type { MetadataCache } from './metadata-cache.js';
 import type { PartitionRef } from '../types/types.js';
 
 /** Maximum number of in-flight single-partition lookups per broker. */
-const SINGLES_MAX = 4;
+const SINGLE_LOOKUPS_MAX = 4;
 
 /** Interval between metadata polls for a topic, in milliseconds. */
-const PAUSE_MS = 20;
+const POLL_INTERVAL_MS = 20;
 
 /** Timeout for one metadata request in milliseconds. It is short because brokers serve metadata from memory. */
 const FETCH_MS_MAX = 1_000;
 
 /** Result of a leader lookup. The address is empty if the responding broker does not know it. */
-export interface NamedLeader {
+export interface LeaderLookupResult {
   readonly leaderAddress: string;
   readonly term: number;
 }
 
-export interface LookUpContext {
+export interface LookupContext {
   readonly cache: MetadataCache;
   /** Looks up the leader of one partition on one broker, without retries. */
-  one(ref: PartitionRef, address: string, timeoutMs: number): Promise<NamedLeader>;
+  one(ref: PartitionRef, address: string, timeoutMs: number): Promise<LeaderLookupResult>;
   /** Fetches the metadata of a topic from one broker, without retries. */
   all(topic: string, address: string, timeoutMs: number): Promise<MetadataResponse>;
   sleep(pauseMs: number): Promise<void>;
 }
 
-export class LeaderLookUps {
-  readonly #context: LookUpContext;
+export class LeaderLookups {
+  readonly #context: LookupContext;
   /** Number of in-flight single-partition lookups, by broker address. */
   readonly #singles = new Map<string, number>();
   /** In-flight metadata requests, by broker address and topic. */
   readonly #fetches = new Map<string, Promise<void>>();
 
-  constructor(context: LookUpContext) {
+  constructor(context: LookupContext) {
     this.#context = context;
   }
 
@@ -48,23 +48,25 @@ export class LeaderLookUps {
    * Looks up a partition's leader on the broker at `address`, and coalesces concurrent lookups under load. Errors
    * from the underlying requests propagate to the caller.
    */
-  async lookUp(ref: PartitionRef, address: string, timeoutMs: number): Promise<NamedLeader> {
+  async lookUp(ref: PartitionRef, address: string, timeoutMs: number): Promise<LeaderLookupResult> {
     const { cache } = this.#context;
     const deadlineMs = performance.now() + timeoutMs;
-    let leftMs = timeoutMs;
-    while ((this.#singles.get(address) ?? 0) >= SINGLES_MAX && leftMs > PAUSE_MS) {
+    let remainingMs = timeoutMs;
+    while ((this.#singles.get(address) ?? 0) >= SINGLE_LOOKUPS_MAX && remainingMs > POLL_INTERVAL_MS) {
       const fetched = this.#fetch(ref.topic, address);
       // Each caller that shares the metadata request keeps its own deadline.
-      await (leftMs < FETCH_MS_MAX ? Promise.race([fetched, this.#context.sleep(leftMs)]) : fetched);
+      await (remainingMs < FETCH_MS_MAX
+        ? Promise.race([fetched, this.#context.sleep(remainingMs)])
+        : fetched);
       const known = cache.leader(ref);
       if (known !== undefined) return { leaderAddress: known.address, term: known.term };
-      await this.#context.sleep(PAUSE_MS);
-      leftMs = deadlineMs - performance.now();
+      await this.#context.sleep(POLL_INTERVAL_MS);
+      remainingMs = deadlineMs - performance.now();
     }
-    return this.#one(ref, address, Math.max(1, leftMs));
+    return this.#one(ref, address, Math.max(1, remainingMs));
   }
 
-  async #one(ref: PartitionRef, address: string, timeoutMs: number): Promise<NamedLeader> {
+  async #one(ref: PartitionRef, address: string, timeoutMs: number): Promise<LeaderLookupResult> {
     this.#singles.set(address, (this.#singles.get(address) ?? 0) + 1);
     try {
       return await this.#context.one(ref, address, timeoutMs);
@@ -80,8 +82,8 @@ export class LeaderLookUps {
    */
   #fetch(topic: string, address: string): Promise<void> {
     const key = `${address}/${topic}`;
-    const underWay = this.#fetches.get(key);
-    if (underWay !== undefined) return underWay;
+    const inFlight = this.#fetches.get(key);
+    if (inFlight !== undefined) return inFlight;
     const fetched = this.#context
       .all(topic, address, FETCH_MS_MAX)
       .then((response) => this.#adopt(response))
@@ -95,7 +97,7 @@ export class LeaderLookUps {
     for (const { topic, partitions } of topics) {
       for (const { partition, leader, term } of partitions) {
         const address = addresses.get(leader);
-        if (address !== undefined) this.#context.cache.adopt({ topic, partition }, { address, term });
+        if (address !== undefined) this.#context.cache.updateIfNewer({ topic, partition }, { address, term });
       }
     }
   }

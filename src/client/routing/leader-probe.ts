@@ -5,11 +5,11 @@
 import type { LeaderHint } from '../../errors/bellwether-error.js';
 import type { Attempt } from '../network/attempt.js';
 import type { BrokerDirectory } from './broker-directory.js';
-import type { PartitionLeader } from '../types/leadership-types.js';
+import type { PartitionLeader } from '../types/leadership.js';
 import { partitionName } from './metadata-cache.js';
 import type { MetadataCache } from './metadata-cache.js';
-import { LAST_WORD_MS, PROBE_TIMEOUT_MS } from './probe-policy.js';
-import type { BrokerInfo } from '../types/types-cluster.js';
+import { OLD_LEADER_GRACE_MS, PROBE_TIMEOUT_MS } from './probe-policy.js';
+import type { BrokerInfo } from '../types/cluster.js';
 import type { PartitionRef } from '../types/types.js';
 
 /** Client state and requests that a leader probe uses. */
@@ -17,26 +17,26 @@ export interface ProbeContext {
   readonly directory: BrokerDirectory;
   readonly cache: MetadataCache;
   /** Looks up a partition's leader on one broker, without retries. */
-  askLeader(ref: PartitionRef, address: string, timeoutMs: number): Promise<PartitionLeader>;
+  requestLeader(ref: PartitionRef, address: string, timeoutMs: number): Promise<PartitionLeader>;
   /** Fetches the broker list, with liveness, from one broker, without retries. */
-  askBrokers(address: string, timeoutMs: number): Promise<readonly BrokerInfo[]>;
+  requestBrokers(address: string, timeoutMs: number): Promise<readonly BrokerInfo[]>;
 }
 
 /** The leader that a probe found, and the address of the broker that reported it. */
-interface News {
+interface ProbeResult {
   readonly leader: LeaderHint;
-  readonly by: string;
+  readonly reportedBy: string;
 }
 
 /** Runs a client's leader probes, with at most one in flight per partition. */
 export class LeaderProbe {
   readonly #context: ProbeContext;
-  readonly #asking = new Map<string, Promise<News | undefined>>();
-  readonly #askingBrokers = new Map<string, Promise<readonly BrokerInfo[]>>();
+  readonly #probesInFlight = new Map<string, Promise<ProbeResult | undefined>>();
+  readonly #brokerRequestsInFlight = new Map<string, Promise<readonly BrokerInfo[]>>();
   /**
    * Round-robin counter. Each probe goes to a different broker, because the previous one may also be unreachable.
    */
-  #turn = 0;
+  #rotation = 0;
 
   constructor(context: ProbeContext) {
     this.#context = context;
@@ -46,45 +46,49 @@ export class LeaderProbe {
    * Looks up the leader on a broker other than `avoid`, and caches it if its term is newer. Resolves with undefined
    * if the lookup fails or there is no other broker. Never rejects.
    */
-  ask(ref: PartitionRef, avoid: string, timeoutMs = PROBE_TIMEOUT_MS): Promise<News | undefined> {
+  findLeader(
+    ref: PartitionRef,
+    avoid: string,
+    timeoutMs = PROBE_TIMEOUT_MS,
+  ): Promise<ProbeResult | undefined> {
     const name = partitionName(ref);
-    const underWay = this.#asking.get(name);
-    if (underWay !== undefined) return underWay;
-    const asked = this.#ask(ref, avoid, Math.min(timeoutMs, PROBE_TIMEOUT_MS)).finally(() =>
-      this.#asking.delete(name),
+    const inFlight = this.#probesInFlight.get(name);
+    if (inFlight !== undefined) return inFlight;
+    const target = this.#findLeader(ref, avoid, Math.min(timeoutMs, PROBE_TIMEOUT_MS)).finally(() =>
+      this.#probesInFlight.delete(name),
     );
-    this.#asking.set(name, asked);
-    return asked;
+    this.#probesInFlight.set(name, target);
+    return target;
   }
 
   /**
    * Probes the leader of a partition and aborts the overdue attempts that it supersedes. `overdue` is evaluated
    * again after the probe returns. Never rejects.
    */
-  async about(ref: PartitionRef, overdue: () => readonly Attempt[]): Promise<void> {
-    const avoid = newestOf(overdue())?.asked.address;
+  async abortSuperseded(ref: PartitionRef, overdue: () => readonly Attempt[]): Promise<void> {
+    const avoid = newestOf(overdue())?.target.address;
     if (avoid === undefined) return;
-    const news = await this.ask(ref, avoid);
-    if (news === undefined) return;
-    const outdated = overdue().filter((attempt) => attempt.isOutdatedBy(news.leader));
+    const result = await this.findLeader(ref, avoid);
+    if (result === undefined) return;
+    const outdated = overdue().filter((attempt) => attempt.isOutdatedBy(result.leader));
     const writes = outdated.filter(({ effect }) => effect === 'write');
-    for (const attempt of outdated) if (attempt.effect !== 'write') this.#giveUp(attempt, news);
+    for (const attempt of outdated) if (attempt.effect !== 'write') this.#abort(attempt, result);
     if (writes.length === 0) return;
-    const brokers = await this.#brokersBy(news.by);
-    for (const write of writes) if (isInVain(write, brokers)) this.#giveUp(write, news);
+    const brokers = await this.#fetchBrokers(result.reportedBy);
+    for (const write of writes) if (shouldAbortWrite(write, brokers)) this.#abort(write, result);
   }
 
-  async #ask(ref: PartitionRef, avoid: string, timeoutMs: number): Promise<News | undefined> {
+  async #findLeader(ref: PartitionRef, avoid: string, timeoutMs: number): Promise<ProbeResult | undefined> {
     const { directory, cache } = this.#context;
-    const by = directory.other(avoid, this.#turn);
-    this.#turn += 1;
-    if (by === undefined) return undefined;
+    const reportedBy = directory.other(avoid, this.#rotation);
+    this.#rotation += 1;
+    if (reportedBy === undefined) return undefined;
     try {
-      const { leader, leaderAddress, term } = await this.#context.askLeader(ref, by, timeoutMs);
+      const { leader, leaderAddress, term } = await this.#context.requestLeader(ref, reportedBy, timeoutMs);
       if (leaderAddress === '') return undefined;
       const hint = { leader, address: leaderAddress, term };
-      cache.adopt(ref, hint);
-      return { leader: hint, by };
+      cache.updateIfNewer(ref, hint);
+      return { leader: hint, reportedBy };
     } catch {
       return undefined; // The next probe tries another broker.
     }
@@ -94,33 +98,33 @@ export class LeaderProbe {
    * Fetches the broker list from `address`. Concurrent probes share one request, however many partitions lost their
    * leader.
    */
-  #brokersBy(address: string): Promise<readonly BrokerInfo[]> {
-    const underWay = this.#askingBrokers.get(address);
-    if (underWay !== undefined) return underWay;
-    const asked = this.#context
-      .askBrokers(address, PROBE_TIMEOUT_MS)
+  #fetchBrokers(address: string): Promise<readonly BrokerInfo[]> {
+    const inFlight = this.#brokerRequestsInFlight.get(address);
+    if (inFlight !== undefined) return inFlight;
+    const target = this.#context
+      .requestBrokers(address, PROBE_TIMEOUT_MS)
       .catch((): readonly BrokerInfo[] => [])
-      .finally(() => this.#askingBrokers.delete(address));
-    this.#askingBrokers.set(address, asked);
-    return asked;
+      .finally(() => this.#brokerRequestsInFlight.delete(address));
+    this.#brokerRequestsInFlight.set(address, target);
+    return target;
   }
 
   /**
    * Aborts an attempt and evicts its broker from the leader cache, so that other partitions do not wait for that
    * broker too.
    */
-  #giveUp(attempt: Attempt, { leader }: News): void {
+  #abort(attempt: Attempt, { leader }: ProbeResult): void {
     const { directory, cache } = this.#context;
-    const { address, term } = attempt.asked;
+    const { address, term } = attempt.target;
     directory.failed(address);
-    if (term !== undefined) cache.forgetBroker(address);
-    attempt.giveUp(leader);
+    if (term !== undefined) cache.invalidateBroker(address);
+    attempt.abort(leader);
   }
 }
 
 /** Returns the attempt with the highest leader term, which already supersedes the others. */
 function newestOf(attempts: readonly Attempt[]): Attempt | undefined {
-  const terms = attempts.map(({ asked }) => asked.term ?? 0);
+  const terms = attempts.map(({ target }) => target.term ?? 0);
   return attempts[terms.indexOf(Math.max(...terms))];
 }
 
@@ -128,9 +132,9 @@ function newestOf(attempts: readonly Attempt[]): Attempt | undefined {
  * Returns whether to abort a write to a superseded leader. Aborting makes the outcome unknown, so the old leader
  * gets a grace period to respond as long as other brokers consider it alive.
  */
-function isInVain(write: Attempt, brokers: readonly BrokerInfo[]): boolean {
+function shouldAbortWrite(write: Attempt, brokers: readonly BrokerInfo[]): boolean {
   const nowMs = performance.now();
   write.newerSinceMs ??= nowMs;
-  if (nowMs - write.newerSinceMs >= LAST_WORD_MS) return true;
-  return brokers.some(({ address, alive }) => address === write.asked.address && !alive);
+  if (nowMs - write.newerSinceMs >= OLD_LEADER_GRACE_MS) return true;
+  return brokers.some(({ address, alive }) => address === write.target.address && !alive);
 }

@@ -6,9 +6,9 @@
  * at most once per probe delay while attempts are in flight.
  */
 import { Attempt } from '../network/attempt.js';
-import type { Asked } from '../network/attempt.js';
+import type { AttemptTarget } from '../network/attempt.js';
 import { partitionName } from './metadata-cache.js';
-import { OWN_LAG_MAX_MS, probePaceMs, probePauseMs } from './probe-policy.js';
+import { EVENT_LOOP_LAG_MAX_MS, firstProbeDelayMs, probeIntervalMs } from './probe-policy.js';
 import type { Effect } from '../network/retry-policy.js';
 import type { PartitionRef } from '../types/types.js';
 
@@ -18,7 +18,7 @@ import type { PartitionRef } from '../types/types.js';
 export type Probe = (ref: PartitionRef, overdue: () => readonly Attempt[]) => Promise<void>;
 
 /** Probe schedule of a partition that has an overdue attempt. */
-interface Doubt {
+interface ProbeSchedule {
   readonly sinceMs: number;
   /** Time of the next probe. Undefined while a probe is in flight. */
   dueMs: number | undefined;
@@ -29,11 +29,11 @@ export class LeaderWatch {
   readonly #probe: Probe;
   readonly #waiting = new Set<Attempt>();
   /** Probe schedules by partition name. */
-  readonly #doubts = new Map<string, Doubt>();
+  readonly #schedules = new Map<string, ProbeSchedule>();
   #timer: NodeJS.Timeout | undefined;
   #timerDueMs = Number.POSITIVE_INFINITY;
   /** Whether the previous check was deferred because of event loop lag. */
-  #putOff = false;
+  #isDeferred = false;
   #closed = false;
 
   constructor(probe: Probe) {
@@ -43,8 +43,8 @@ export class LeaderWatch {
   /**
    * Registers an attempt to which a healthy leader can take `silentMs` to respond. Call `end` when it completes.
    */
-  begin(asked: Asked, effect: Effect, silentMs: number): Attempt {
-    const attempt = new Attempt(asked, effect, probePaceMs(silentMs), performance.now());
+  begin(target: AttemptTarget, effect: Effect, silentMs: number): Attempt {
+    const attempt = new Attempt(target, effect, firstProbeDelayMs(silentMs), performance.now());
     this.#waiting.add(attempt);
     this.#arm(attempt.dueMs, attempt.startedMs);
     return attempt;
@@ -62,7 +62,7 @@ export class LeaderWatch {
   }
 
   /** Whether no timer is scheduled. Used by tests. */
-  get isResting(): boolean {
+  get isIdle(): boolean {
     return this.#timer === undefined;
   }
 
@@ -71,57 +71,57 @@ export class LeaderWatch {
     clearTimeout(this.#timer);
     this.#timerDueMs = dueMs;
     // Unref the timer so that it does not keep the process alive. An in-flight attempt's connection already does.
-    this.#timer = setTimeout(() => this.#look(), Math.max(1, Math.ceil(dueMs - nowMs))).unref();
+    this.#timer = setTimeout(() => this.#check(), Math.max(1, Math.ceil(dueMs - nowMs))).unref();
   }
 
   /** Starts probes for overdue attempts and schedules the next check. */
-  #look(): void {
+  #check(): void {
     const nowMs = performance.now();
     const lateMs = nowMs - this.#timerDueMs;
     this.#timer = undefined;
     this.#timerDueMs = Number.POSITIVE_INFINITY;
-    this.#putOff = !this.#putOff && lateMs > OWN_LAG_MAX_MS;
-    if (this.#putOff) {
+    this.#isDeferred = !this.#isDeferred && lateMs > EVENT_LOOP_LAG_MAX_MS;
+    if (this.#isDeferred) {
       // The event loop was blocked, so let it process any responses that have arrived before probing.
-      this.#arm(nowMs + OWN_LAG_MAX_MS, nowMs);
+      this.#arm(nowMs + EVENT_LOOP_LAG_MAX_MS, nowMs);
       return;
     }
     let nextMs = Number.POSITIVE_INFINITY;
     const overdue = new Map<string, Attempt>();
     for (const attempt of this.#waiting) {
       if (attempt.dueMs > nowMs) nextMs = Math.min(nextMs, attempt.dueMs);
-      else overdue.set(partitionName(attempt.asked.ref), attempt);
+      else overdue.set(partitionName(attempt.target.ref), attempt);
     }
-    for (const [name, { dueMs }] of this.#doubts) {
-      if (dueMs !== undefined && !overdue.has(name)) this.#doubts.delete(name);
+    for (const [name, { dueMs }] of this.#schedules) {
+      if (dueMs !== undefined && !overdue.has(name)) this.#schedules.delete(name);
     }
-    for (const [name, { asked, paceMs }] of overdue) {
-      const doubt = this.#doubts.get(name) ?? { sinceMs: nowMs - paceMs, dueMs: nowMs };
-      this.#doubts.set(name, doubt);
-      if (doubt.dueMs === undefined) continue;
-      if (doubt.dueMs <= nowMs) void this.#ask(name, asked.ref, doubt);
-      else nextMs = Math.min(nextMs, doubt.dueMs);
+    for (const [name, { target, probeAfterMs }] of overdue) {
+      const schedule = this.#schedules.get(name) ?? { sinceMs: nowMs - probeAfterMs, dueMs: nowMs };
+      this.#schedules.set(name, schedule);
+      if (schedule.dueMs === undefined) continue;
+      if (schedule.dueMs <= nowMs) void this.#runProbe(name, target.ref, schedule);
+      else nextMs = Math.min(nextMs, schedule.dueMs);
     }
     if (nextMs < Number.POSITIVE_INFINITY) this.#arm(nextMs, nowMs);
   }
 
-  async #ask(name: string, ref: PartitionRef, doubt: Doubt): Promise<void> {
-    doubt.dueMs = undefined;
+  async #runProbe(name: string, ref: PartitionRef, schedule: ProbeSchedule): Promise<void> {
+    schedule.dueMs = undefined;
     await this.#probe(ref, () => this.#overdueOf(name));
     const nowMs = performance.now();
-    const paceMs = Math.min(...this.#overdueOf(name).map((attempt) => attempt.paceMs));
-    if (paceMs === Number.POSITIVE_INFINITY) {
-      this.#doubts.delete(name); // All overdue attempts have completed or been aborted.
+    const probeAfterMs = Math.min(...this.#overdueOf(name).map((attempt) => attempt.probeAfterMs));
+    if (probeAfterMs === Number.POSITIVE_INFINITY) {
+      this.#schedules.delete(name); // All overdue attempts have completed or been aborted.
       return;
     }
-    doubt.dueMs = nowMs + probePauseMs(nowMs - doubt.sinceMs, paceMs);
-    this.#arm(doubt.dueMs, nowMs);
+    schedule.dueMs = nowMs + probeIntervalMs(nowMs - schedule.sinceMs, probeAfterMs);
+    this.#arm(schedule.dueMs, nowMs);
   }
 
   #overdueOf(name: string): readonly Attempt[] {
     const nowMs = performance.now();
     return [...this.#waiting].filter(
-      (attempt) => !attempt.isGivenUp && attempt.dueMs <= nowMs && partitionName(attempt.asked.ref) === name,
+      (attempt) => !attempt.isAborted && attempt.dueMs <= nowMs && partitionName(attempt.target.ref) === name,
     );
   }
 }

@@ -13,7 +13,7 @@ export interface CachedLeader {
   /**
    * Whether the leader reported that it cannot reach a quorum, in which case other brokers may know a newer leader.
    */
-  readonly doubted?: boolean;
+  readonly isSuspect?: boolean;
 }
 
 /** Partition leaders by topic and partition. */
@@ -30,10 +30,10 @@ export class MetadataCache {
    *
    * @returns Whether the cache was updated.
    */
-  adopt(ref: PartitionRef, hint: Pick<LeaderHint, 'address' | 'term'>): boolean {
+  updateIfNewer(ref: PartitionRef, hint: Pick<LeaderHint, 'address' | 'term'>): boolean {
     const known = this.leader(ref);
     if (hint.address === '' || (known !== undefined && hint.term <= known.term)) return false;
-    if (known === undefined && this.#leaders.size >= CACHED_PARTITIONS_MAX) this.#forgetOldest();
+    if (known === undefined && this.#leaders.size >= CACHED_PARTITIONS_MAX) this.#evictOldest();
     this.#leaders.set(partitionName(ref), { address: hint.address, term: hint.term });
     return true;
   }
@@ -42,24 +42,24 @@ export class MetadataCache {
    * Sets or clears the suspect flag if the cached leader is at `address`. A suspect leader is verified before its
    * next use.
    */
-  doubt(ref: PartitionRef, address: string, doubted = true): void {
+  markSuspect(ref: PartitionRef, address: string, isSuspect = true): void {
     const known = this.leader(ref);
     if (known?.address !== address) return;
-    this.#leaders.set(partitionName(ref), { address, term: known.term, doubted });
+    this.#leaders.set(partitionName(ref), { address, term: known.term, isSuspect });
   }
 
-  forget(ref: PartitionRef): void {
+  invalidate(ref: PartitionRef): void {
     this.#leaders.delete(partitionName(ref));
   }
 
   /** Evicts all leaders at `address`, so that other partitions do not also time out on a failed broker. */
-  forgetBroker(address: string): void {
+  invalidateBroker(address: string): void {
     for (const [partition, leader] of this.#leaders) {
       if (leader.address === address) this.#leaders.delete(partition);
     }
   }
 
-  #forgetOldest(): void {
+  #evictOldest(): void {
     const [oldest] = this.#leaders.keys();
     if (oldest !== undefined) this.#leaders.delete(oldest);
   }

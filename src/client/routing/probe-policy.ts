@@ -10,21 +10,21 @@ export const PROBE_AFTER_MS = 100;
  * Timer delay in milliseconds above which a missing response is attributed to local event loop lag instead of the
  * broker.
  */
-export const OWN_LAG_MAX_MS = 20;
+export const EVENT_LOOP_LAG_MAX_MS = 20;
 
 /** Maximum time by which a long poll delays the first probe, in milliseconds. */
-export const LONG_POLL_UNASKED_MAX_MS = 1000;
+export const LONG_POLL_PROBE_DELAY_MAX_MS = 1000;
 
 /**
  * Maximum interval between probes for one partition, in milliseconds, unless the attempt's initial probe delay is
  * longer.
  */
-export const PROBE_PAUSE_MAX_MS = 250;
+export const PROBE_INTERVAL_MAX_MS = 250;
 
 /**
  * Probe interval as a fraction of the time waited so far. It bounds the relative delay in finding the new leader.
  */
-const PROBE_PAUSE_SHARE = 1 / 8;
+const PROBE_INTERVAL_FRACTION = 1 / 8;
 
 /**
  * Timeout for one probe in milliseconds. A broker that knows of an election in progress waits for the result before
@@ -36,20 +36,23 @@ export const PROBE_TIMEOUT_MS = 250;
  * Time for which a write keeps waiting for a superseded leader that is still alive, in milliseconds. A leader that
  * has just transferred leadership is about to report the write's outcome.
  */
-export const LAST_WORD_MS = 250;
+export const OLD_LEADER_GRACE_MS = 250;
 
 /**
  * Returns the delay before the first probe, in milliseconds, for an attempt to which a healthy leader can take
  * `silentMs` to respond.
  */
-export function probePaceMs(silentMs: number): number {
-  return PROBE_AFTER_MS + Math.min(silentMs, LONG_POLL_UNASKED_MAX_MS);
+export function firstProbeDelayMs(silentMs: number): number {
+  return PROBE_AFTER_MS + Math.min(silentMs, LONG_POLL_PROBE_DELAY_MAX_MS);
 }
 
 /**
  * Returns the delay before the next probe, in milliseconds. `silentMs` is the time waited so far, and
  * `initialDelayMs` is the delay before the first probe.
  */
-export function probePauseMs(silentMs: number, paceMs: number): number {
-  return Math.min(Math.max(silentMs * PROBE_PAUSE_SHARE, paceMs / 2), Math.max(paceMs, PROBE_PAUSE_MAX_MS));
+export function probeIntervalMs(silentMs: number, initialDelayMs: number): number {
+  return Math.min(
+    Math.max(silentMs * PROBE_INTERVAL_FRACTION, initialDelayMs / 2),
+    Math.max(initialDelayMs, PROBE_INTERVAL_MAX_MS),
+  );
 }

@@ -2,12 +2,12 @@
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { GRPC_CODE } from '../../errors/error-table.js';
 import { fromServiceError } from '../../wire/status.js';
-import type { Asked } from '../network/attempt.js';
+import type { AttemptTarget } from '../network/attempt.js';
 import type { BrokerDirectory } from './broker-directory.js';
-import type { NamedLeader } from './leader-lookups.js';
+import type { LeaderLookupResult } from './leader-lookups.js';
 import type { LeaderProbe } from './leader-probe.js';
 import { type CachedLeader, type MetadataCache, partitionName } from './metadata-cache.js';
-import { isBrokerUnusable, isLeaderDoubtful } from '../network/retry-policy.js';
+import { isBrokerUnusable, isLeaderSuspect } from '../network/retry-policy.js';
 import type { Route } from '../network/retry.js';
 import type { PartitionRef } from '../types/types.js';
 
@@ -21,7 +21,7 @@ export interface RouteContext {
    * it is unresponsive, other brokers are probed, and any leader that they report is cached before this call
    * rejects.
    */
-  lookUpLeader(ref: PartitionRef, address: string, timeoutMs: number): Promise<NamedLeader>;
+  lookUpLeader(ref: PartitionRef, address: string, timeoutMs: number): Promise<LeaderLookupResult>;
 }
 
 /**
@@ -36,10 +36,10 @@ export function anyBroker({ directory, cache }: RouteContext, avoid?: string): R
     next: () => Promise.resolve(directory.pick(avoid)),
     failed(address, error) {
       if (address === undefined) return;
-      moveOn(directory, address, error);
-      if (isBrokerUnusable(error)) cache.forgetBroker(address);
+      rotateBroker(directory, address, error);
+      if (isBrokerUnusable(error)) cache.invalidateBroker(address);
     },
-    doubts: denials(directory),
+    needsConfirmation: unknownTopicCheck(directory),
   };
 }
 
@@ -48,13 +48,13 @@ export function anyBroker({ directory, cache }: RouteContext, avoid?: string): R
  * broker that is partitioned from the cluster, or has not applied the topic's creation yet, returns this error for
  * a topic that exists.
  */
-function denials(directory: BrokerDirectory): NonNullable<Route['doubts']> {
-  const deniedBy = new Set<string>();
+function unknownTopicCheck(directory: BrokerDirectory): NonNullable<Route['needsConfirmation']> {
+  const reportedBy = new Set<string>();
   return (address, { reason }) => {
-    if (reason !== 'UNKNOWN_TOPIC_OR_PARTITION' || deniedBy.has(address)) return false;
-    deniedBy.add(address);
+    if (reason !== 'UNKNOWN_TOPIC_OR_PARTITION' || reportedBy.has(address)) return false;
+    reportedBy.add(address);
     directory.failed(address);
-    return deniedBy.size <= directory.size / 2 && deniedBy.size < directory.size;
+    return reportedBy.size <= directory.size / 2 && reportedBy.size < directory.size;
   };
 }
 
@@ -74,12 +74,12 @@ export function leaderOf(context: RouteContext, ref: PartitionRef, preference: P
   /**
    * Number of failed leader lookups in this call. `leaderless` is the last broker that responded with NO_LEADER.
    */
-  let lookUpsInVain = 0;
+  let failedLookups = 0;
   let leaderless: string | undefined;
   /** Address of the broker that failed most recently. Leader lookups avoid it. */
   let failedAt: string | undefined;
-  let leader: Asked | undefined;
-  const doubts = denials(directory);
+  let leader: AttemptTarget | undefined;
+  const needsConfirmation = unknownTopicCheck(directory);
   const asLeader = ({ address, term }: CachedLeader): string => {
     leader = { ref, address, term };
     return address;
@@ -88,46 +88,48 @@ export function leaderOf(context: RouteContext, ref: PartitionRef, preference: P
     get brokerCount() {
       return directory.size;
     },
-    get asked() {
+    get target() {
       return leader;
     },
     async next(timeoutMs) {
       leader = undefined;
       const known = cache.leader(ref);
       if (known !== undefined)
-        return asLeader(known.doubted === true ? await confirmed(context, ref, known, timeoutMs) : known);
+        return asLeader(
+          known.isSuspect === true ? await verifyLeader(context, ref, known, timeoutMs) : known,
+        );
       if (allowFollower) return directory.pick();
       const asked = directory.pick(failedAt);
-      const begunMs = performance.now();
+      const startMs = performance.now();
       try {
         return asLeader(await lookUp(context, ref, asked, timeoutMs));
       } catch (error) {
         const failure = fromServiceError(error);
-        if (doubts(asked, failure)) return this.next(timeoutMs - (performance.now() - begunMs));
-        lookUpsInVain += 1;
+        if (needsConfirmation(asked, failure)) return this.next(timeoutMs - (performance.now() - startMs));
+        failedLookups += 1;
         if (failure.reason === 'NO_LEADER') leaderless = asked;
-        const nobodyKnows = lookUpsInVain >= directory.size;
-        if (preference === 'leader_or_any' && nobodyKnows && leaderless !== undefined) return leaderless;
+        const allLookupsFailed = failedLookups >= directory.size;
+        if (preference === 'leader_or_any' && allLookupsFailed && leaderless !== undefined) return leaderless;
         throw error;
       }
     },
     failed(address, error) {
       if (address === undefined) return; // The leader lookup failed and has already rotated to another broker.
       failedAt = address;
-      if (isBrokerUnusable(error)) cache.forgetBroker(address);
-      if (isBrokerUnusable(error) || allowFollower) moveOn(directory, address, error);
+      if (isBrokerUnusable(error)) cache.invalidateBroker(address);
+      if (isBrokerUnusable(error) || allowFollower) rotateBroker(directory, address, error);
       const { leaderHint } = error;
-      if (leaderHint !== undefined && cache.adopt(ref, leaderHint)) {
-        directory.heard(leaderHint.leader, leaderHint.address);
+      if (leaderHint !== undefined && cache.updateIfNewer(ref, leaderHint)) {
+        directory.updateBroker(leaderHint.leader, leaderHint.address);
         return;
       }
-      if (isLeaderDoubtful(error)) cache.doubt(ref, address);
+      if (isLeaderSuspect(error)) cache.markSuspect(ref, address);
       // Without a newer leader hint, only a lookup can find the leader (AutoMQ PR #3546).
       if (!isStale(error) || cache.leader(ref)?.address !== address) return;
-      cache.forget(ref);
+      cache.invalidate(ref);
       directory.failed(address); // This broker may be partitioned, so later calls also prefer another.
     },
-    doubts,
+    needsConfirmation,
   };
 }
 
@@ -140,15 +142,15 @@ function isStale({ row, reason }: BellwetherError): boolean {
  * Verifies a suspect leader with another broker. Returns the newer leader if there is one, and otherwise the same
  * leader.
  */
-async function confirmed(
+async function verifyLeader(
   context: RouteContext,
   ref: PartitionRef,
   known: CachedLeader,
   timeoutMs: number,
 ): Promise<CachedLeader> {
   // Use at most half of the remaining time, to leave enough for the request itself.
-  await context.probe.ask(ref, known.address, timeoutMs / 2);
-  context.cache.doubt(ref, known.address, false);
+  await context.probe.findLeader(ref, known.address, timeoutMs / 2);
+  context.cache.markSuspect(ref, known.address, false);
   return context.cache.leader(ref) ?? known;
 }
 
@@ -161,7 +163,7 @@ async function lookUp(
   const { directory, cache } = context;
   try {
     const { leaderAddress, term } = await context.lookUpLeader(ref, asked, timeoutMs);
-    cache.adopt(ref, { address: leaderAddress, term });
+    cache.updateIfNewer(ref, { address: leaderAddress, term });
     const leader = cache.leader(ref);
     if (leader !== undefined) return leader;
     throw new BellwetherError(
@@ -170,15 +172,15 @@ async function lookUp(
     );
   } catch (error) {
     const failure = fromServiceError(error);
-    moveOn(directory, asked, failure);
+    rotateBroker(directory, asked, failure);
     const leader = cache.leader(ref);
     if (leader !== undefined) return leader; // A concurrent probe or lookup found the leader.
-    throw neverSent(ref, failure);
+    throw notAppliedError(ref, failure);
   }
 }
 
 /** Rotates to another broker if the error suggests that this one is down or partitioned from the cluster. */
-function moveOn(directory: BrokerDirectory, address: string, { row }: BellwetherError): void {
+function rotateBroker(directory: BrokerDirectory, address: string, { row }: BellwetherError): void {
   if (row.retry === 'refresh_metadata' || row.retry === 'unknown_outcome') directory.failed(address);
 }
 
@@ -186,7 +188,7 @@ function moveOn(directory: BrokerDirectory, address: string, { row }: Bellwether
  * Converts a lookup error to one with outcome NOT_APPLIED, because the request that needed the leader was never
  * sent.
  */
-function neverSent(ref: PartitionRef, error: BellwetherError): BellwetherError {
+function notAppliedError(ref: PartitionRef, error: BellwetherError): BellwetherError {
   if (error.outcome === 'NOT_APPLIED') return error;
   const message = `could not find the leader of ${partitionName(ref)}: ${error.message}`;
   return new BellwetherError('CONNECTION_FAILED', message, { metadata: error.metadata, cause: error });

@@ -8,23 +8,23 @@ import { PartitionServiceService } from '../../../gen/bellwether/v1/partition_se
 import type { PartitionLeaderResponse } from '../../../gen/bellwether/v1/partition_service.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import { fromServiceError } from '../../wire/status.js';
-import type { Asked, Attempt } from '../network/attempt.js';
+import type { AttemptTarget, Attempt } from '../network/attempt.js';
 import { BrokerDirectory } from './broker-directory.js';
-import { BrokerPool, dialled } from '../network/broker-pool.js';
-import type { Connection, Shown } from '../network/broker-pool.js';
+import { BrokerPool, awaitConnected } from '../network/broker-pool.js';
+import type { Connection, ClientCredentials } from '../network/broker-pool.js';
 import { unary } from '../network/call.js';
 import type { UnaryMethod } from '../network/call.js';
 import { checkCallOptions, checkedTimeoutMs } from '../base/call-options.js';
 import { toPartitionLeader } from '../base/convert-leadership.js';
 import { toBrokers } from '../base/convert.js';
-import { LeaderLookUps } from './leader-lookups.js';
-import type { NamedLeader } from './leader-lookups.js';
+import { LeaderLookups } from './leader-lookups.js';
+import type { LeaderLookupResult } from './leader-lookups.js';
 import { LeaderProbe } from './leader-probe.js';
 import type { ProbeContext } from './leader-probe.js';
 import { LeaderWatch } from './leader-watch.js';
 import { Lifetime } from '../base/lifetime.js';
 import { MetadataCache } from './metadata-cache.js';
-import { ReadPlaces } from './read-places.js';
+import { FetchPositions } from './fetch-positions.js';
 import { withRetries } from '../network/retry.js';
 import type { Route } from '../network/retry.js';
 import { attemptTimeoutMs } from '../network/retry-policy.js';
@@ -45,10 +45,10 @@ const BROKERS_AGE_MAX_MS = 10_000;
 const WARNING_AFTER_MS = 1000;
 
 /** Minimum interval between process warnings, in milliseconds. */
-const WARNING_PAUSE_MS = 60_000;
+const WARNING_INTERVAL_MS = 60_000;
 
 /** Expected maximum duration of a leader lookup. The broker waits up to 2 s for an election to finish. */
-export const LEADER_LOOK_UP_EXPECTED_MS = 2000;
+export const LEADER_LOOKUP_EXPECTED_MS = 2000;
 
 /** Method, request, routing and retry settings of a unary call. */
 export interface CallSpec<Request, Response> {
@@ -69,8 +69,8 @@ export interface CallSpec<Request, Response> {
 }
 
 /** Parameters for monitoring an attempt with `LeaderWatch`. */
-interface Waiting {
-  readonly asked: Asked;
+interface WatchedAttempt {
+  readonly target: AttemptTarget;
   readonly effect: Effect;
   readonly silentMs: number;
 }
@@ -84,7 +84,7 @@ export interface StreamSpec<Request, Response> {
   readonly options: CallOptions | undefined;
 }
 
-export interface SessionOptions extends Shown {
+export interface SessionOptions extends ClientCredentials {
   /**
    * Whether fetches request decoded records in small responses instead of whole batches. Use it for a client in a
    * process whose event loop must not be blocked by decompression.
@@ -98,54 +98,57 @@ export class Session implements RouteContext, ProbeContext {
   readonly smallFetches: boolean;
   readonly directory: BrokerDirectory;
   readonly cache = new MetadataCache();
-  readonly places = new ReadPlaces();
+  readonly fetchPositions = new FetchPositions();
   readonly probe = new LeaderProbe(this);
-  readonly #watch = new LeaderWatch((ref, overdue) => this.probe.about(ref, overdue));
+  readonly #watch = new LeaderWatch((ref, overdue) => this.probe.abortSuperseded(ref, overdue));
   readonly #pool: BrokerPool;
   readonly #lifetime = new Lifetime();
-  readonly #lookUps = new LeaderLookUps({
+  readonly #lookups = new LeaderLookups({
     cache: this.cache,
     one: (ref, address, timeoutMs) => {
-      const asked = { ref, address, term: undefined };
-      const waiting = { asked, effect: 'read', silentMs: 0 } as const;
+      const target = { ref, address, term: undefined };
+      const waiting = { target, effect: 'read', silentMs: 0 } as const;
       const { method, request } = leaderRequest(ref);
-      return this.#heard(ref, this.#sendWatched(waiting, method, request, this.#lookUpMs(timeoutMs)));
+      return this.#recordLeaderAddress(
+        ref,
+        this.#sendWatched(waiting, method, request, this.#lookupTimeoutMs(timeoutMs)),
+      );
     },
     all: async (topic, address, timeoutMs) => {
       const { metadata } = MetadataServiceService;
       const response = await this.#send(address, metadata, { topics: [topic] }, timeoutMs);
-      this.directory.learn(toBrokers(response.brokers));
+      this.directory.setBrokers(toBrokers(response.brokers));
       return response;
     },
     sleep: (pauseMs) => this.#lifetime.sleep(pauseMs),
   });
   readonly #standby = new Standby(this.#lifetime, {
-    unconnected: () => this.directory.learned.filter((address) => !this.#pool.isConnected(address)),
-    greet: (address, timeoutMs) => this.askBrokers(address, timeoutMs),
+    unconnected: () => this.directory.discovered.filter((address) => !this.#pool.isConnected(address)),
+    warmUp: (address, timeoutMs) => this.requestBrokers(address, timeoutMs),
   });
   readonly #timeoutMs: number;
   readonly #onRetry: RetryListener | undefined;
-  #brokersLearnedAtMs = Number.NEGATIVE_INFINITY;
-  #learning = false;
+  #brokersRefreshedAtMs = Number.NEGATIVE_INFINITY;
+  #isRefreshing = false;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     addresses: readonly string[],
     timeoutMs: number,
-    { onRetry, smallFetches = false, ...shown }: SessionOptions,
+    { onRetry, smallFetches = false, ...credentials }: SessionOptions,
   ) {
     this.smallFetches = smallFetches;
-    this.#pool = new BrokerPool(shown);
+    this.#pool = new BrokerPool(credentials);
     this.directory = new BrokerDirectory(addresses);
     this.#timeoutMs = timeoutMs;
     this.#onRetry = onRetry;
     // Refresh periodically, because a client can use a single stream for days while broker addresses change.
     const timer = setInterval(() => {
-      if (this.#pool.isBusy) this.#learnBrokersBeside();
+      if (this.#pool.isBusy) this.#refreshBrokersInBackground();
     }, BROKERS_AGE_MAX_MS).unref();
     this.#lifetime.onClose(() => {
       clearInterval(timer);
-      shown.tls?.close();
+      credentials.tls?.close();
     });
   }
 
@@ -165,7 +168,7 @@ export class Session implements RouteContext, ProbeContext {
     checkCallOptions(method.path, spec.options, spec.optionNames);
     const timeoutMs = this.timeoutMs(spec.options);
     this.#lifetime.check();
-    this.#learnBrokersBeside();
+    this.#refreshBrokersInBackground();
     return withRetries(this.#lifetime, {
       effect,
       timeoutMs,
@@ -174,10 +177,10 @@ export class Session implements RouteContext, ProbeContext {
       retried: this.retried,
       attempt: (address, attemptMs) => {
         const request = spec.request(attemptMs);
-        const { asked } = route;
-        if (asked === undefined) return this.#send(address, method, request, attemptMs);
+        const { target } = route;
+        if (target === undefined) return this.#send(address, method, request, attemptMs);
         const { silentMs = expectedMs } = spec;
-        return this.#sendWatched({ asked, effect, silentMs }, method, request, attemptMs);
+        return this.#sendWatched({ target, effect, silentMs }, method, request, attemptMs);
       },
     });
   }
@@ -188,7 +191,7 @@ export class Session implements RouteContext, ProbeContext {
    */
   async openStream<Request, Response>(lifetime: Lifetime, spec: StreamSpec<Request, Response>) {
     const { method, route, options } = spec;
-    this.#learnBrokersBeside();
+    this.#refreshBrokersInBackground();
     return withRetries(lifetime, {
       effect: 'read',
       timeoutMs: this.timeoutMs(options),
@@ -208,9 +211,9 @@ export class Session implements RouteContext, ProbeContext {
    * @throws BellwetherError CONNECTION_FAILED if it cannot connect within `timeoutMs`.
    */
   dial(address: string, timeoutMs: number): Promise<Connection> {
-    this.#learnBrokersBeside();
+    this.#refreshBrokersInBackground();
     return this.#attempt(address, async (connection) => {
-      await dialled(connection, timeoutMs);
+      await awaitConnected(connection, timeoutMs);
       return connection;
     });
   }
@@ -218,9 +221,9 @@ export class Session implements RouteContext, ProbeContext {
   /**
    * Starts monitoring a request to a leader (see leader-watch.ts). Call `endAttempt` when the request completes.
    */
-  beginAttempt(asked: Asked, effect: Effect, silentMs = 0): Attempt {
-    if (effect !== 'read') this.#standby.writes(performance.now());
-    return this.#watch.begin(asked, effect, silentMs);
+  beginAttempt(target: AttemptTarget, effect: Effect, silentMs = 0): Attempt {
+    if (effect !== 'read') this.#standby.onWrite(performance.now());
+    return this.#watch.begin(target, effect, silentMs);
   }
 
   endAttempt(attempt: Attempt): void {
@@ -253,22 +256,24 @@ export class Session implements RouteContext, ProbeContext {
     return leaderOf(this, ref, preference);
   }
 
-  lookUpLeader(ref: PartitionRef, address: string, timeoutMs: number): Promise<NamedLeader> {
-    return this.#lookUps.lookUp(ref, address, timeoutMs);
+  lookUpLeader(ref: PartitionRef, address: string, timeoutMs: number): Promise<LeaderLookupResult> {
+    return this.#lookups.lookUp(ref, address, timeoutMs);
   }
 
-  async askLeader(ref: PartitionRef, address: string, timeoutMs: number) {
+  async requestLeader(ref: PartitionRef, address: string, timeoutMs: number) {
     const { method, request } = leaderRequest(ref);
-    return toPartitionLeader(await this.#heard(ref, this.#send(address, method, request, timeoutMs)));
+    return toPartitionLeader(
+      await this.#recordLeaderAddress(ref, this.#send(address, method, request, timeoutMs)),
+    );
   }
 
-  async askBrokers(address: string, timeoutMs: number) {
+  async requestBrokers(address: string, timeoutMs: number) {
     const method = AdminServiceService.describeCluster;
     return toBrokers((await this.#send(address, method, {}, timeoutMs)).brokers);
   }
 
   /** Sends a request to one specific broker, without retries. */
-  ask<Request, Response>(
+  sendTo<Request, Response>(
     address: string,
     method: UnaryMethod<Request, Response>,
     request: Request,
@@ -298,25 +303,25 @@ export class Session implements RouteContext, ProbeContext {
 
   /** Sends one attempt, and aborts it if the target is unresponsive and another broker has become the leader. */
   async #sendWatched<Request, Response>(
-    { asked, effect, silentMs }: Waiting,
+    { target, effect, silentMs }: WatchedAttempt,
     method: UnaryMethod<Request, Response>,
     request: Request,
     timeoutMs: number,
   ): Promise<Response> {
-    const attempt = this.beginAttempt(asked, effect, silentMs);
+    const attempt = this.beginAttempt(target, effect, silentMs);
     try {
-      return await this.#send(asked.address, method, request, timeoutMs, attempt);
+      return await this.#send(target.address, method, request, timeoutMs, attempt);
     } finally {
       this.#watch.end(attempt);
     }
   }
 
   /** Returns the part of `timeoutMs` to allow for a leader lookup on one broker, which may wait for an election. */
-  #lookUpMs(timeoutMs: number): number {
+  #lookupTimeoutMs(timeoutMs: number): number {
     return attemptTimeoutMs({
       effect: 'read',
       remainingMs: timeoutMs,
-      expectedMs: LEADER_LOOK_UP_EXPECTED_MS,
+      expectedMs: LEADER_LOOKUP_EXPECTED_MS,
       brokerCount: this.directory.size,
     });
   }
@@ -336,27 +341,27 @@ export class Session implements RouteContext, ProbeContext {
       connection.leave();
       if (fromServiceError(error).reason === 'CONNECTION_FAILED') {
         this.#pool.discard(connection);
-        this.#brokersLearnedAtMs = Number.NEGATIVE_INFINITY; // Refresh the broker list: the address may have changed.
+        this.#brokersRefreshedAtMs = Number.NEGATIVE_INFINITY; // Refresh the broker list: the address may have changed.
       }
       throw error;
     }
   }
 
   /** Awaits a leader lookup, and records the leader's address in the broker directory if its term is newer. */
-  async #heard(
+  async #recordLeaderAddress(
     ref: PartitionRef,
-    answer: Promise<PartitionLeaderResponse>,
+    pendingResponse: Promise<PartitionLeaderResponse>,
   ): Promise<PartitionLeaderResponse> {
-    const response = await answer;
+    const response = await pendingResponse;
     const { leader, leaderAddress, term } = response;
-    if (term > (this.cache.leader(ref)?.term ?? 0)) this.directory.heard(leader, leaderAddress);
+    if (term > (this.cache.leader(ref)?.term ?? 0)) this.directory.updateBroker(leader, leaderAddress);
     return response;
   }
 
   /** Emits a rate-limited process warning, which Node prints to stderr by default. */
   #warn(error: BellwetherError, elapsedMs: number): void {
     const nowMs = performance.now();
-    if (nowMs - this.#warnedAtMs < WARNING_PAUSE_MS) return;
+    if (nowMs - this.#warnedAtMs < WARNING_INTERVAL_MS) return;
     this.#warnedAtMs = nowMs;
     const text = `still retrying after ${(elapsedMs / 1000).toFixed(1)} s: ${error.reason}: ${error.message}`;
     process.emitWarning(text, { type: 'BellwetherWarning', code: error.reason });
@@ -366,27 +371,27 @@ export class Session implements RouteContext, ProbeContext {
    * Refreshes the broker list in the background, so that the client keeps working if its bootstrap brokers fail. If
    * the refresh fails, the known addresses are retained and the next call tries again.
    */
-  #learnBrokersBeside(): void {
-    if (this.#learning || performance.now() - this.#brokersLearnedAtMs < BROKERS_AGE_MAX_MS) return;
-    this.#learning = true;
+  #refreshBrokersInBackground(): void {
+    if (this.#isRefreshing || performance.now() - this.#brokersRefreshedAtMs < BROKERS_AGE_MAX_MS) return;
+    this.#isRefreshing = true;
     const route = this.anyBroker();
     const method = AdminServiceService.describeCluster;
-    const learned = withRetries(this.#lifetime, {
+    const refresh = withRetries(this.#lifetime, {
       effect: 'read',
       timeoutMs: this.#timeoutMs,
       expectedMs: 0,
       route,
       attempt: (address, attemptMs) => this.#send(address, method, {}, attemptMs),
     });
-    void learned
+    void refresh
       .then(
         (description) => {
-          this.directory.learn(toBrokers(description.brokers));
-          this.#brokersLearnedAtMs = performance.now();
+          this.directory.setBrokers(toBrokers(description.brokers));
+          this.#brokersRefreshedAtMs = performance.now();
         },
         () => undefined,
       )
-      .finally(() => (this.#learning = false));
+      .finally(() => (this.#isRefreshing = false));
   }
 }
 

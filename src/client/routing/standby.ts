@@ -7,30 +7,30 @@ import { probe } from '../../wire/tcp-probe.js';
 import type { Lifetime } from '../base/lifetime.js';
 
 /** Interval between checks of the standby connections while the client is writing, in milliseconds. */
-export const STANDBY_LOOK_MS = 200;
+export const STANDBY_CHECK_INTERVAL_MS = 200;
 
 /** Timeout for the TCP probe, and separately for the warm-up request, in milliseconds. */
-const GREETING_MS_MAX = 1_000;
+const WARM_UP_TIMEOUT_MS = 1_000;
 
 /**
  * Backoff after a broker accepts the TCP connection but fails the request, for example by rejecting the client
  * certificate.
  */
-const REFUSED_PAUSE_MS = 10_000;
+const FAILURE_BACKOFF_MS = 10_000;
 
 export interface StandbyContext {
   /** Returns the addresses of the brokers to which the client is not connected. */
   unconnected(): readonly string[];
   /** Sends a cheap request to establish the connection. */
-  greet(address: string, timeoutMs: number): Promise<unknown>;
+  warmUp(address: string, timeoutMs: number): Promise<unknown>;
 }
 
 export class Standby {
   readonly #lifetime: Lifetime;
   readonly #context: StandbyContext;
   /** Addresses that are being connected to or are in backoff. */
-  readonly #taken = new Set<string>();
-  #nextLookMs: number | undefined;
+  readonly #pending = new Set<string>();
+  #nextCheckMs: number | undefined;
 
   constructor(lifetime: Lifetime, context: StandbyContext) {
     this.#lifetime = lifetime;
@@ -38,11 +38,11 @@ export class Standby {
   }
 
   /** Records a write, and opens any missing standby connections if a check is due. */
-  writes(nowMs: number): void {
-    this.#nextLookMs ??= nowMs + STANDBY_LOOK_MS;
-    if (nowMs < this.#nextLookMs) return;
-    this.#nextLookMs = nowMs + STANDBY_LOOK_MS;
-    for (const address of this.#context.unconnected()) if (!this.#taken.has(address)) this.#dial(address);
+  onWrite(nowMs: number): void {
+    this.#nextCheckMs ??= nowMs + STANDBY_CHECK_INTERVAL_MS;
+    if (nowMs < this.#nextCheckMs) return;
+    this.#nextCheckMs = nowMs + STANDBY_CHECK_INTERVAL_MS;
+    for (const address of this.#context.unconnected()) if (!this.#pending.has(address)) this.#dial(address);
   }
 
   /**
@@ -50,17 +50,17 @@ export class Standby {
    * packets would keep the process alive for minutes.
    */
   #dial(address: string): void {
-    this.#taken.add(address);
-    const release = (): void => void this.#taken.delete(address);
-    const end = probe(address, GREETING_MS_MAX, (result) => {
-      forget();
+    this.#pending.add(address);
+    const release = (): void => void this.#pending.delete(address);
+    const end = probe(address, WARM_UP_TIMEOUT_MS, (result) => {
+      unregister();
       if (result !== 'answered') release();
       else {
         this.#context
-          .greet(address, GREETING_MS_MAX)
-          .then(release, () => setTimeout(release, REFUSED_PAUSE_MS).unref());
+          .warmUp(address, WARM_UP_TIMEOUT_MS)
+          .then(release, () => setTimeout(release, FAILURE_BACKOFF_MS).unref());
       }
     });
-    const forget = this.#lifetime.onClose(end);
+    const unregister = this.#lifetime.onClose(end);
   }
 }

@@ -8,8 +8,8 @@ import type {
   PartitionLeader,
   TransferResult,
   WatchLeadershipOptions,
-} from './leadership-types.js';
-import type { CallOptions, CommittedOffset, PartitionRef, TopicInfo } from './types-base.js';
+} from './leadership.js';
+import type { CallOptions, CommittedOffset, PartitionRef, TopicInfo } from './base.js';
 import type {
   BrokerDescription,
   BrokerStopCheck,
@@ -19,26 +19,21 @@ import type {
   LogSummary,
   Reassignment,
   Replication,
-} from './types-cluster.js';
-import type { Consumer, ConsumerOptions, GroupConsumerOptions } from './types-consumer.js';
+} from './cluster.js';
+import type { Consumer, ConsumerOptions, GroupConsumerOptions } from './consumer.js';
 import type {
   CommitOptions,
   DeleteGroupOptions,
   GroupDescription,
   GroupSummary,
   StoredOffset,
-} from './types-offsets.js';
-import type { Producer, ProducerIdentity, ProducerOptions } from './types-producer.js';
-import type { Acks, ProducerRecord, ReadableRecord } from './types-records.js';
-import type {
-  TopicConfig,
-  TopicConfigChange,
-  TopicConfigEntry,
-  TopicDescription,
-} from './types-topic-config.js';
-import type { UserAdmin } from './types-users.js';
+} from './offsets.js';
+import type { Producer, ProducerIdentity, ProducerOptions } from './producer.js';
+import type { Acks, ProducerRecord, ReadableRecord } from './records.js';
+import type { TopicConfig, TopicConfigChange, TopicConfigEntry, TopicDescription } from './topic-config.js';
+import type { UserAdmin } from './users.js';
 
-export type { CallOptions, CommittedOffset, PartitionInfo, PartitionRef, TopicInfo } from './types-base.js';
+export type { CallOptions, CommittedOffset, PartitionInfo, PartitionRef, TopicInfo } from './base.js';
 export type {
   Acks,
   ConsumedRecord,
@@ -48,7 +43,7 @@ export type {
   ProducerRecord,
   ReadableRecord,
   RecordHeader,
-} from './types-records.js';
+} from './records.js';
 
 /**
  * Paths of the PEM files for TLS. The client reloads the files when they change, without closing existing

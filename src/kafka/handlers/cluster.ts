@@ -1,13 +1,13 @@
 import { LIMITS } from '../../broker/base/limits.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { NO_OPERATIONS } from '../protocol/apis.js';
+import { AUTHORIZED_OPERATIONS_OMITTED } from '../protocol/apis.js';
 import { DESCRIBE_ACLS, DESCRIBE_CLUSTER, DESCRIBE_LOG_DIRS } from '../protocol/admin-apis.js';
 import { endpointsOf, NO_BROKER } from './endpoints.js';
 import { KAFKA_ERROR } from '../protocol/error-codes.js';
 import { serve } from './handler.js';
 
 const CALL = { timeoutMs: LIMITS.defaultTimeoutMs };
-const BROKERS = 1;
+const ENDPOINT_TYPE_BROKER = 1;
 const UNKNOWN_BYTES = -1;
 
 export const describeCluster = serve(DESCRIBE_CLUSTER, async (_, { service, caller }) => {
@@ -16,11 +16,11 @@ export const describeCluster = serve(DESCRIBE_CLUSTER, async (_, { service, call
   const anyBroker = endpoints.get(controller) ?? [...endpoints.values()][0];
   return {
     errorCode: KAFKA_ERROR.NONE,
-    endpointType: BROKERS,
+    endpointType: ENDPOINT_TYPE_BROKER,
     clusterId,
     controllerId: anyBroker?.nodeId ?? NO_BROKER,
     brokers: [...endpoints.values()].map(({ nodeId: brokerId, ...endpoint }) => ({ brokerId, ...endpoint })),
-    clusterAuthorizedOperations: NO_OPERATIONS,
+    clusterAuthorizedOperations: AUTHORIZED_OPERATIONS_OMITTED,
   };
 });
 

@@ -5,13 +5,13 @@ import { ALTER_CONFIGS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS } from '../p
 import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { type RequestContext, serve } from './handler.js';
 import {
-  changedList,
-  describeSettings,
-  type DescribedSetting,
+  updateListConfig,
+  describeTopicConfigs,
+  type DescribedConfig,
   namesOf,
   readOnly,
   settingsOf,
-} from './topic-settings.js';
+} from './topic-configs.js';
 
 const CALL = { timeoutMs: LIMITS.defaultTimeoutMs };
 
@@ -22,7 +22,7 @@ const OPERATION = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;
 const OPERATIONS: readonly number[] = Object.values(OPERATION);
 
 /** Returns the read-only broker configs that Kafka tools commonly request. */
-async function brokerSettings({ service, caller }: RequestContext): Promise<DescribedSetting[]> {
+async function brokerConfigs({ service, caller }: RequestContext): Promise<DescribedConfig[]> {
   const { defaultPartitions } = await service.describeMembers(caller, {}, CALL);
   return [
     readOnly('auto.create.topics.enable', 'true'),
@@ -68,12 +68,12 @@ export const describeConfigs = serve(DESCRIBE_CONFIGS, async ({ resources }, con
     resources,
     async ({ resourceType, resourceName: topic, configurationKeys: names }) => {
       if (resourceType === RESOURCE.BROKER) {
-        const settings = await brokerSettings(context);
+        const settings = await brokerConfigs(context);
         return { configs: settings.filter(({ name }) => names?.includes(name) ?? true) };
       }
       checkTopic({ resourceType, resourceName: topic });
       const { config } = await context.service.describeTopic(context.caller, { topic }, CALL);
-      return { configs: describeSettings(config, names) };
+      return { configs: describeTopicConfigs(config, names) };
     },
     { configs: [] },
   ),
@@ -111,8 +111,8 @@ export const incrementalAlterConfigs = serve(
         const of = (operation: number) =>
           configs.filter(({ configOperation }) => configOperation === operation);
         const { config } = await context.service.describeTopic(context.caller, { topic }, CALL);
-        const added = of(OPERATION.APPEND).map((each) => changedList(config, each, 'add'));
-        const taken = of(OPERATION.SUBTRACT).map((each) => changedList(config, each, 'take'));
+        const added = of(OPERATION.APPEND).map((each) => updateListConfig(config, each, 'add'));
+        const taken = of(OPERATION.SUBTRACT).map((each) => updateListConfig(config, each, 'take'));
         const set = settingsOf([...of(OPERATION.SET), ...added, ...taken]);
         const reset = namesOf(of(OPERATION.DELETE));
         return alter(context, { topic, set, reset, isDryRun: validateOnly });

@@ -19,18 +19,18 @@ export const NO_BROKER = -1;
  * How long an unresponsive broker remains in metadata responses. While librdkafka is removing a broker, it ignores
  * new leaders for that broker's partitions and refreshes its metadata only a second later.
  */
-const NAMED_SILENT_MS_MAX = 10_000;
+const UNRESPONSIVE_BROKER_GRACE_MS = 10_000;
 
 /**
  * Returns, by broker ID, the endpoints of the brokers that have a Kafka listener and are alive or failed only
  * recently.
  */
 export function endpointsOf(brokers: readonly KnownBroker[]): ReadonlyMap<string, Endpoint> {
-  const reached = brokers.filter(
-    ({ silentMs, kafkaAddress }) => silentMs <= NAMED_SILENT_MS_MAX && kafkaAddress !== '',
+  const available = brokers.filter(
+    ({ silentMs, kafkaAddress }) => silentMs <= UNRESPONSIVE_BROKER_GRACE_MS && kafkaAddress !== '',
   );
   return new Map(
-    reached.map(({ id, number, kafkaAddress, rack }) => {
+    available.map(({ id, number, kafkaAddress, rack }) => {
       const { host, port } = socketAddress(kafkaAddress);
       return [id, { nodeId: number, host, port, rack: rack || undefined }];
     }),
@@ -60,19 +60,20 @@ export async function leaderHints(
   errors: readonly BellwetherError[],
 ): Promise<LeaderHints> {
   const isHinted = errors.some(({ leaderHint }) => leaderHint !== undefined);
-  if (!isHinted || !readsHints(connection.software)) return { of: () => undefined, endpoints: undefined };
+  if (!isHinted || !supportsLeaderHints(connection.software))
+    return { of: () => undefined, endpoints: undefined };
   const { brokers } = await service.describeMembers(caller, {}, { timeoutMs: Infinity });
   const known = endpointsOf(brokers);
-  const named = new Set<Endpoint>();
+  const hinted = new Set<Endpoint>();
   const hints = new Map(
     errors.flatMap((error) => {
       const endpoint = known.get(error.leaderHint?.leader ?? '');
       if (endpoint === undefined || error.leaderHint === undefined) return [];
-      named.add(endpoint);
+      hinted.add(endpoint);
       return [[error, { leaderId: endpoint.nodeId, leaderEpoch: error.leaderHint.term }]];
     }),
   );
-  return { of: (error) => hints.get(error), endpoints: named.size === 0 ? undefined : [...named] };
+  return { of: (error) => hints.get(error), endpoints: hinted.size === 0 ? undefined : [...hinted] };
 }
 
 /**
@@ -82,6 +83,6 @@ export async function leaderHints(
  * It reports its software name only on its first connection, whereas other clients that support hints report theirs
  * on every connection. Unidentified clients therefore get no hints.
  */
-function readsHints({ name, version }: ClientSoftware): boolean {
+function supportsLeaderHints({ name, version }: ClientSoftware): boolean {
   return name !== '' && (name !== 'platformatic-kafka' || Number.parseInt(version, 10) >= 2);
 }

@@ -9,10 +9,10 @@ import { serve } from './handler.js';
  * Maximum record bytes in a Fetch response, regardless of the client's limit. The first batch is returned even if
  * it is larger.
  */
-const ANSWER_BYTES_MAX = 8_388_608;
+const RESPONSE_BYTES_MAX = 8_388_608;
 const NO_OFFSET = -1;
 /** Value of `currentLeaderEpoch` when the client does not specify a leader epoch. */
-const NO_TERM = -1;
+const NO_LEADER_EPOCH = -1;
 
 /**
  * Handles Fetch for the partitions that this broker leads. Incremental fetch sessions are not supported, so every
@@ -20,20 +20,22 @@ const NO_TERM = -1;
  * makes the client send a full fetch request.
  */
 export const fetch = serve(FETCH, async (request, context) => {
-  const { service, caller, hurried: signal, onDelivered } = context;
+  const { service, caller, interrupted: signal, onDelivered } = context;
   if (request.sessionId !== 0) {
     return { errorCode: KAFKA_ERROR.FETCH_SESSION_ID_NOT_FOUND, sessionId: 0, responses: [] };
   }
   const partitions = request.topics.flatMap(({ topic, topicId, partitions: wanted }) =>
     wanted.map(({ partition, fetchOffset: offset, partitionMaxBytes: bytesMax, currentLeaderEpoch }) => {
-      const term = context.version < 9 || currentLeaderEpoch === NO_TERM ? undefined : currentLeaderEpoch;
+      const term =
+        context.version < 9 || currentLeaderEpoch === NO_LEADER_EPOCH ? undefined : currentLeaderEpoch;
       return { topic, topicId, partition, offset, bytesMax, term };
     }),
   );
   const { minBytes: bytesMin, maxWaitMs: waitMs } = request;
-  const bytesMax = Math.min(request.maxBytes, ANSWER_BYTES_MAX);
-  const isNamed = context.connection.software.name !== '';
-  const waitMsMax = partitions.length === 0 ? 0 : isNamed ? WAIT_MS_MAX : UNNAMED_WAIT_MS_MAX;
+  const bytesMax = Math.min(request.maxBytes, RESPONSE_BYTES_MAX);
+  const isIdentified = context.connection.software.name !== '';
+  const waitMsMax =
+    partitions.length === 0 ? 0 : isIdentified ? WAIT_MS_MAX : UNIDENTIFIED_CLIENT_WAIT_MS_MAX;
   const { outcomes, throttleMs: throttleTimeMs } = await service.fetchPartitions(
     caller,
     { partitions, bytesMin, bytesMax, waitMs: Math.min(waitMs, waitMsMax) },
@@ -54,7 +56,12 @@ export const fetch = serve(FETCH, async (request, context) => {
       partitions: wanted.map(({ partition: partitionIndex }) => {
         const outcome = outcomes[nth++];
         const currentLeader = outcome instanceof BellwetherError ? hints.of(outcome) : undefined;
-        return { partitionIndex, preferredReadReplica: NO_BROKER, ...fetched(outcome), currentLeader };
+        return {
+          partitionIndex,
+          preferredReadReplica: NO_BROKER,
+          ...toPartitionData(outcome),
+          currentLeader,
+        };
       }),
     })),
     nodeEndpoints: hints.endpoints,
@@ -68,10 +75,10 @@ const WAIT_MS_MAX = 10_000;
  * wait and notices a group rebalance only between fetches. Other clients, such as node-rdkafka, rely on the wait
  * time that they request.
  */
-const UNNAMED_WAIT_MS_MAX = 500;
+const UNIDENTIFIED_CLIENT_WAIT_MS_MAX = 500;
 const TIMEOUT_MS = 30_000;
 
-function fetched(outcome: FetchOutcome | undefined) {
+function toPartitionData(outcome: FetchOutcome | undefined) {
   if (outcome === undefined || outcome instanceof BellwetherError) {
     const errorCode = outcome === undefined ? KAFKA_ERROR.UNKNOWN_SERVER_ERROR : codeOf(outcome, 'fetch');
     return {

@@ -1,7 +1,7 @@
 import { BellwetherError, type Reason } from '../../errors/bellwether-error.js';
-import { isRefusal, type Refusal } from '../../groups/membership.js';
+import { isGroupRejection, type GroupRejection } from '../../groups/membership.js';
 import { endpointsOf, NO_BROKER } from './endpoints.js';
-import { codeOf, codeOfRefusal, KAFKA_ERROR } from '../protocol/error-codes.js';
+import { codeOf, groupErrorCode, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { FIND_COORDINATOR, HEARTBEAT, JOIN_GROUP, LEAVE_GROUP, SYNC_GROUP } from '../protocol/group-apis.js';
 import { type RequestContext, serve } from './handler.js';
 
@@ -9,32 +9,37 @@ import { type RequestContext, serve } from './handler.js';
  * Call options for membership requests. They need no timeout because the group's session and rebalance timeouts
  * apply.
  */
-const MEMBERSHIP = { timeoutMs: Infinity };
+const MEMBERSHIP_CALL = { timeoutMs: Infinity };
 /**
  * Maximum time that FindCoordinator waits for `__consumer_offsets`, which is created when the first group needs it.
  */
-const FIND_MS_MAX = 5_000;
+const FIND_COORDINATOR_TIMEOUT_MS = 5_000;
 /** First JoinGroup version in which the broker can respond with MEMBER_ID_REQUIRED (KIP-394). */
-const NAMED_SINCE = 4;
+const MEMBER_ID_REQUIRED_SINCE = 4;
 /**
  * First JoinGroup version that supports `skipAssignment`, which tells the group leader to keep the existing
  * assignment (KIP-814).
  */
-const KEEPS_SINCE = 9;
-const TRANSACTIONS = 1;
+const SKIP_ASSIGNMENT_SINCE = 9;
+const KEY_TYPE_TRANSACTION = 1;
 
 export const findCoordinator = serve(FIND_COORDINATOR, async ({ key, keyType, coordinatorKeys }, context) => {
   const names = context.version >= 4 ? coordinatorKeys : [key];
   const coordinators = await Promise.all(
     names.map(async (name) => ({
       key: name,
-      ...(await coordinatorOf(name, keyType === TRANSACTIONS, context)),
+      ...(await coordinatorOf(name, keyType === KEY_TYPE_TRANSACTION, context)),
     })),
   );
-  return { ...(coordinators[0] ?? NOBODY), coordinators };
+  return { ...(coordinators[0] ?? NO_COORDINATOR), coordinators };
 });
 
-const NOBODY = { errorCode: KAFKA_ERROR.COORDINATOR_NOT_AVAILABLE, nodeId: NO_BROKER, host: '', port: -1 };
+const NO_COORDINATOR = {
+  errorCode: KAFKA_ERROR.COORDINATOR_NOT_AVAILABLE,
+  nodeId: NO_BROKER,
+  host: '',
+  port: -1,
+};
 
 async function coordinatorOf(group: string, isTransaction: boolean, context: RequestContext) {
   const { service, caller, connection } = context;
@@ -44,16 +49,20 @@ async function coordinatorOf(group: string, isTransaction: boolean, context: Req
     const isJava = connection.software.name === 'apache-kafka-java';
     const { INVALID_REQUEST, TRANSACTIONAL_ID_AUTHORIZATION_FAILED } = KAFKA_ERROR;
     const errorCode = isJava ? INVALID_REQUEST : TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
-    return { ...NOBODY, errorCode, errorMessage: 'transactions are not supported' };
+    return { ...NO_COORDINATOR, errorCode, errorMessage: 'transactions are not supported' };
   }
   try {
-    const leader = await service.findCoordinator(caller, { group }, { timeoutMs: FIND_MS_MAX });
-    const { brokers } = await service.describeMembers(caller, {}, MEMBERSHIP);
+    const leader = await service.findCoordinator(
+      caller,
+      { group },
+      { timeoutMs: FIND_COORDINATOR_TIMEOUT_MS },
+    );
+    const { brokers } = await service.describeMembers(caller, {}, MEMBERSHIP_CALL);
     const endpoint = endpointsOf(brokers).get(leader);
-    return endpoint === undefined ? NOBODY : { errorCode: KAFKA_ERROR.NONE, ...endpoint };
+    return endpoint === undefined ? NO_COORDINATOR : { errorCode: KAFKA_ERROR.NONE, ...endpoint };
   } catch (error) {
     if (!(error instanceof BellwetherError)) throw error;
-    return { ...NOBODY, errorCode: codeOf(error, 'findCoordinator'), errorMessage: error.message };
+    return { ...NO_COORDINATOR, errorCode: codeOf(error, 'findCoordinator'), errorMessage: error.message };
   }
 }
 
@@ -66,7 +75,7 @@ export const joinGroup = serve(JOIN_GROUP, async (request, { service, caller, ve
     protocolType,
     protocols,
   } = request;
-  const joined = await orRefusal(
+  const joined = await catchGroupError(
     service.joinGroup(
       caller,
       {
@@ -79,15 +88,15 @@ export const joinGroup = serve(JOIN_GROUP, async (request, { service, caller, ve
         protocols,
         sessionTimeoutMs,
         rebalanceTimeoutMs: version === 0 ? sessionTimeoutMs : request.rebalanceTimeoutMs,
-        takesId: version >= NAMED_SINCE,
-        mayKeepAssignment: version >= KEEPS_SINCE,
+        takesId: version >= MEMBER_ID_REQUIRED_SINCE,
+        mayKeepAssignment: version >= SKIP_ASSIGNMENT_SINCE,
       },
-      MEMBERSHIP,
+      MEMBERSHIP_CALL,
     ),
   );
-  if (isRefusal(joined)) {
+  if (isGroupRejection(joined)) {
     const none = { generationId: -1, leader: '', skipAssignment: false, members: [] };
-    return { errorCode: codeOfRefusal(joined), memberId: joined.memberId ?? memberId, ...none };
+    return { errorCode: groupErrorCode(joined), memberId: joined.memberId ?? memberId, ...none };
   }
   return {
     errorCode: KAFKA_ERROR.NONE,
@@ -103,10 +112,10 @@ export const joinGroup = serve(JOIN_GROUP, async (request, { service, caller, ve
 
 export const syncGroup = serve(SYNC_GROUP, async (request, { service, caller }) => {
   const { protocolType, protocolName: protocol, assignments } = request;
-  const synced = await orRefusal(
-    service.syncGroup(caller, { ...memberOf(request), protocolType, protocol, assignments }, MEMBERSHIP),
+  const synced = await catchGroupError(
+    service.syncGroup(caller, { ...memberOf(request), protocolType, protocol, assignments }, MEMBERSHIP_CALL),
   );
-  if (isRefusal(synced)) return { errorCode: codeOfRefusal(synced), assignment: new Uint8Array() };
+  if (isGroupRejection(synced)) return { errorCode: groupErrorCode(synced), assignment: new Uint8Array() };
   return {
     errorCode: KAFKA_ERROR.NONE,
     protocolType: synced.protocolType,
@@ -116,26 +125,28 @@ export const syncGroup = serve(SYNC_GROUP, async (request, { service, caller }) 
 });
 
 export const heartbeat = serve(HEARTBEAT, async (request, { service, caller }) => {
-  const refusal = await orRefusal(service.heartbeatGroup(caller, memberOf(request), MEMBERSHIP));
-  return { errorCode: refusal === undefined ? KAFKA_ERROR.NONE : codeOfRefusal(refusal) };
+  const rejection = await catchGroupError(service.heartbeatGroup(caller, memberOf(request), MEMBERSHIP_CALL));
+  return { errorCode: rejection === undefined ? KAFKA_ERROR.NONE : groupErrorCode(rejection) };
 });
 
 export const leaveGroup = serve(LEAVE_GROUP, async (request, { service, caller, version }) => {
   const leaving =
     version < 3 ? [{ memberId: request.memberId, groupInstanceId: undefined }] : request.members;
   const members = leaving.map(({ memberId, groupInstanceId: instanceId }) => ({ memberId, instanceId }));
-  const left = await orRefusal(service.leaveGroup(caller, { group: request.groupId, members }, MEMBERSHIP));
+  const left = await catchGroupError(
+    service.leaveGroup(caller, { group: request.groupId, members }, MEMBERSHIP_CALL),
+  );
   const codes = leaving.map(({ memberId }, i) => {
-    const refusal = isRefusal(left) ? left : left[i];
+    const rejection = isGroupRejection(left) ? left : left[i];
     // If the coordinator has moved, the member has not joined the new one, so report success. kafkajs would crash
     // its process on NOT_COORDINATOR.
-    const isGone = refusal === undefined || (refusal.refusal === 'notCoordinator' && memberId !== '');
-    return isGone ? KAFKA_ERROR.NONE : codeOfRefusal(refusal);
+    const isGone = rejection === undefined || (rejection.refusal === 'notCoordinator' && memberId !== '');
+    return isGone ? KAFKA_ERROR.NONE : groupErrorCode(rejection);
   });
-  const isElsewhere = codes.includes(KAFKA_ERROR.NOT_COORDINATOR);
+  const isNotCoordinator = codes.includes(KAFKA_ERROR.NOT_COORDINATOR);
   const errorCode = version < 3 ? (codes[0] ?? KAFKA_ERROR.NONE) : KAFKA_ERROR.NONE;
   return {
-    errorCode: isElsewhere ? KAFKA_ERROR.NOT_COORDINATOR : errorCode,
+    errorCode: isNotCoordinator ? KAFKA_ERROR.NOT_COORDINATOR : errorCode,
     members: leaving.map(({ memberId, groupInstanceId }, i) => ({
       memberId,
       groupInstanceId,
@@ -144,18 +155,18 @@ export const leaveGroup = serve(LEAVE_GROUP, async (request, { service, caller, 
   };
 });
 
-interface OfMember {
+interface MemberRequest {
   readonly groupId: string;
   readonly generationId: number;
   readonly memberId: string;
   readonly groupInstanceId?: string | undefined;
 }
 
-function memberOf({ groupId: group, generationId: generation, memberId, groupInstanceId }: OfMember) {
+function memberOf({ groupId: group, generationId: generation, memberId, groupInstanceId }: MemberRequest) {
   return { group, generation, memberId, instanceId: groupInstanceId };
 }
 
-const REFUSALS: Partial<Record<Reason, Refusal['refusal']>> = {
+const GROUP_ERRORS: Partial<Record<Reason, GroupRejection['refusal']>> = {
   INVALID_REQUEST: 'invalidGroup',
   PERMISSION_DENIED: 'denied',
   UNAUTHENTICATED: 'denied',
@@ -165,11 +176,11 @@ const REFUSALS: Partial<Record<Reason, Refusal['refusal']>> = {
  * Awaits a coordinator call and converts a thrown `BellwetherError` to a group error. Unlisted reasons, such as a
  * broker failure or shutdown, become NOT_COORDINATOR.
  */
-export async function orRefusal<T>(outcome: Promise<T>): Promise<T | Refusal> {
+export async function catchGroupError<T>(outcome: Promise<T>): Promise<T | GroupRejection> {
   try {
     return await outcome;
   } catch (error) {
     if (!(error instanceof BellwetherError)) throw error;
-    return { refusal: REFUSALS[error.reason] ?? 'notCoordinator' };
+    return { refusal: GROUP_ERRORS[error.reason] ?? 'notCoordinator' };
   }
 }

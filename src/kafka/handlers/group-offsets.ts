@@ -1,8 +1,8 @@
 import { LIMITS } from '../../broker/base/limits.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { isRefusal } from '../../groups/membership.js';
+import { isGroupRejection } from '../../groups/membership.js';
 import type { PartitionRef } from '../../service/call/operation.js';
-import { codeOf, codeOfRefusal, KAFKA_ERROR } from '../protocol/error-codes.js';
+import { codeOf, groupErrorCode, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { OFFSET_COMMIT, OFFSET_FETCH } from '../protocol/group-apis.js';
 import { type RequestContext, serve } from './handler.js';
 
@@ -25,7 +25,7 @@ export const offsetCommit = serve(OFFSET_COMMIT, async (request, { service, call
   const codeAt = await (async (): Promise<(nth: number) => number> => {
     try {
       const stored = await service.commitAsMember(caller, { group, member, offsets }, CALL);
-      if (isRefusal(stored)) return () => codeOfRefusal(stored);
+      if (isGroupRejection(stored)) return () => groupErrorCode(stored);
       return (nth) => {
         const error = stored[nth];
         return error === undefined ? KAFKA_ERROR.NONE : codeOf(error, 'offsetCommit');
@@ -45,9 +45,9 @@ export const offsetCommit = serve(OFFSET_COMMIT, async (request, { service, call
 });
 
 export const offsetFetch = serve(OFFSET_FETCH, async ({ groupId, topics, groups }, context) => {
-  const wanted = context.version >= 8 ? groups : [{ groupId, topics }];
+  const requested = context.version >= 8 ? groups : [{ groupId, topics }];
   const found = await Promise.all(
-    wanted.map(async (each) => ({
+    requested.map(async (each) => ({
       groupId: each.groupId,
       ...(await offsetsOf(each.groupId, each.topics, context)),
     })),
@@ -59,7 +59,7 @@ export const offsetFetch = serve(OFFSET_FETCH, async ({ groupId, topics, groups 
   };
 });
 
-interface WantedTopic {
+interface RequestedTopic {
   readonly name: string;
   readonly partitionIndexes: readonly number[];
 }
@@ -70,7 +70,7 @@ interface WantedTopic {
  */
 async function offsetsOf(
   group: string,
-  topics: readonly WantedTopic[] | undefined,
+  topics: readonly RequestedTopic[] | undefined,
   { service, caller }: RequestContext,
 ) {
   const partitions = topics?.flatMap(({ name: topic, partitionIndexes }) =>

@@ -1,33 +1,35 @@
 import { LIMITS } from '../../broker/base/limits.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { NO_OPERATIONS } from '../protocol/apis.js';
-import { isRefusal } from '../../groups/membership.js';
-import { codeOf, codeOfRefusal, KAFKA_ERROR } from '../protocol/error-codes.js';
+import { AUTHORIZED_OPERATIONS_OMITTED } from '../protocol/apis.js';
+import { isGroupRejection } from '../../groups/membership.js';
+import { codeOf, groupErrorCode, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { DELETE_GROUPS, DESCRIBE_GROUPS, LIST_GROUPS, OFFSET_DELETE } from '../protocol/group-apis.js';
 import { serve } from './handler.js';
-import { orRefusal } from './group-members.js';
+import { catchGroupError } from './group-members.js';
 
 const CALL = { timeoutMs: LIMITS.defaultTimeoutMs };
 /** Kafka's group type for groups that use the JoinGroup and SyncGroup protocol. */
-const TYPE = 'classic';
+const GROUP_TYPE = 'classic';
 
 /**
  * Handles ListGroups. Each broker lists only the groups that it coordinates, so a client that queries all brokers
  * sees each group once.
  */
 export const listGroups = serve(LIST_GROUPS, async ({ statesFilter, typesFilter }, { service, caller }) => {
-  const isWanted = (value: string, filter: readonly string[]): boolean =>
+  const matches = (value: string, filter: readonly string[]): boolean =>
     filter.length === 0 || filter.some((each) => each.toLowerCase() === value.toLowerCase());
   const groups = await service.coordinatedGroups(caller, {}, CALL);
   return {
     errorCode: KAFKA_ERROR.NONE,
     groups: groups
-      .filter(({ description: { state } }) => isWanted(state, statesFilter) && isWanted(TYPE, typesFilter))
+      .filter(
+        ({ description: { state } }) => matches(state, statesFilter) && matches(GROUP_TYPE, typesFilter),
+      )
       .map(({ group: groupId, description: { state: groupState, protocolType } }) => ({
         groupId,
         protocolType,
         groupState,
-        groupType: TYPE,
+        groupType: GROUP_TYPE,
       })),
   };
 });
@@ -35,10 +37,10 @@ export const listGroups = serve(LIST_GROUPS, async ({ statesFilter, typesFilter 
 export const describeGroups = serve(DESCRIBE_GROUPS, async ({ groups }, { service, caller }) => ({
   groups: await Promise.all(
     groups.map(async (groupId) => {
-      const found = await orRefusal(service.describeGroup(caller, { group: groupId }, CALL));
-      const description = found === undefined || isRefusal(found) ? undefined : found;
+      const found = await catchGroupError(service.describeGroup(caller, { group: groupId }, CALL));
+      const description = found === undefined || isGroupRejection(found) ? undefined : found;
       return {
-        errorCode: found !== undefined && isRefusal(found) ? codeOfRefusal(found) : KAFKA_ERROR.NONE,
+        errorCode: found !== undefined && isGroupRejection(found) ? groupErrorCode(found) : KAFKA_ERROR.NONE,
         groupId,
         groupState: description?.state ?? 'Dead',
         protocolType: description?.protocolType ?? '',
@@ -51,7 +53,7 @@ export const describeGroups = serve(DESCRIBE_GROUPS, async ({ groups }, { servic
           memberMetadata: member.metadata,
           memberAssignment: member.assignment,
         })),
-        authorizedOperations: NO_OPERATIONS,
+        authorizedOperations: AUTHORIZED_OPERATIONS_OMITTED,
       };
     }),
   ),
@@ -62,7 +64,7 @@ export const deleteGroups = serve(DELETE_GROUPS, async ({ groupsNames }, { servi
     groupsNames.map(async (groupId) => {
       try {
         const deleted = await service.deleteGroup(caller, { group: groupId }, CALL);
-        if (typeof deleted === 'object') return { groupId, errorCode: codeOfRefusal(deleted) };
+        if (typeof deleted === 'object') return { groupId, errorCode: groupErrorCode(deleted) };
         return { groupId, errorCode: deleted ? KAFKA_ERROR.NONE : KAFKA_ERROR.GROUP_ID_NOT_FOUND };
       } catch (error) {
         if (error instanceof BellwetherError) return { groupId, errorCode: codeOf(error, 'deleteGroups') };
@@ -84,7 +86,7 @@ export const offsetDelete = serve(OFFSET_DELETE, async ({ groupId: group, topics
     try {
       const found = await service.describeGroup(caller, { group }, CALL);
       if (found === undefined) return KAFKA_ERROR.GROUP_ID_NOT_FOUND;
-      if (isRefusal(found)) return codeOfRefusal(found);
+      if (isGroupRejection(found)) return groupErrorCode(found);
       if (found.members.length > 0) return KAFKA_ERROR.NON_EMPTY_GROUP;
       if (partitions.length > 0) await service.deleteOffsets(caller, { group, partitions }, CALL);
       return KAFKA_ERROR.NONE;

@@ -20,7 +20,7 @@ export interface ClientConnection {
   /** The SASL exchange in progress, if any. */
   login: Login | undefined;
   /** Whether the next frame is a raw SASL token without a Kafka request header (SaslHandshake v0). */
-  sendsBareTokens: boolean;
+  sendsRawSaslTokens: boolean;
   /** Whether the connection is protected from eavesdropping, because it uses TLS or a loopback address. */
   readonly isPrivate: boolean;
   readonly writes: ConnectionWrites;
@@ -40,7 +40,7 @@ export interface RequestContext extends Pick<ClientConnection, 'service' | 'call
   /** Aborted when the connection closes. */
   readonly signal: AbortSignal;
   /** Aborted when the connection closes or when a later request is blocked by this one. Ends a long poll early. */
-  readonly hurried: AbortSignal;
+  readonly interrupted: AbortSignal;
   /**
    * Sets the single listener that is called when the response has been written to the socket or can no longer be
    * sent.
@@ -58,7 +58,7 @@ export type Handler<Request extends Shape, Response extends Shape> = (
 ) => Promise<ValueOf<Response> | undefined> | ValueOf<Response>;
 
 /** A Kafka API definition and its request handler. */
-export interface Served<Request extends Shape = Shape, Response extends Shape = Shape> {
+export interface ApiHandler<Request extends Shape = Shape, Response extends Shape = Shape> {
   readonly api: Api<Request, Response>;
   readonly handle: Handler<Request, Response>;
 }
@@ -66,6 +66,6 @@ export interface Served<Request extends Shape = Shape, Response extends Shape = 
 export function serve<Request extends Shape, Response extends Shape>(
   api: Api<Request, Response>,
   handle: Handler<Request, Response>,
-): Served {
-  return { api, handle } as unknown as Served;
+): ApiHandler {
+  return { api, handle } as unknown as ApiHandler;
 }

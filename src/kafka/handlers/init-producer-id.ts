@@ -4,7 +4,7 @@ import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { serve } from './handler.js';
 
 const TIMEOUT_MS = 5_000;
-const NONE = { producerId: -1, producerEpoch: -1 };
+const NO_PRODUCER = { producerId: -1, producerEpoch: -1 };
 
 /**
  * Handles InitProducerId by allocating a producer ID for an idempotent producer. A producer that requests an epoch
@@ -12,12 +12,13 @@ const NONE = { producerId: -1, producerEpoch: -1 };
  * IDs are rejected because transactions are not supported.
  */
 export const initProducerId = serve(INIT_PRODUCER_ID, async ({ transactionalId }, { service, caller }) => {
-  if (transactionalId !== undefined) return { errorCode: KAFKA_ERROR.INVALID_REQUEST, ...NONE };
+  if (transactionalId !== undefined) return { errorCode: KAFKA_ERROR.INVALID_REQUEST, ...NO_PRODUCER };
   try {
-    const named = await service.initProducer(caller, {}, { timeoutMs: TIMEOUT_MS });
-    return { errorCode: KAFKA_ERROR.NONE, ...named };
+    const producer = await service.initProducer(caller, {}, { timeoutMs: TIMEOUT_MS });
+    return { errorCode: KAFKA_ERROR.NONE, ...producer };
   } catch (error) {
-    if (error instanceof BellwetherError) return { errorCode: codeOf(error, 'initProducerId'), ...NONE };
+    if (error instanceof BellwetherError)
+      return { errorCode: codeOf(error, 'initProducerId'), ...NO_PRODUCER };
     throw error;
   }
 });

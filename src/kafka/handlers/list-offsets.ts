@@ -25,14 +25,14 @@ export const listOffsets = serve(LIST_OFFSETS, async ({ topics }, context) => ({
       partitions: await Promise.all(
         partitions.map(async ({ partitionIndex, timestamp }) => ({
           partitionIndex,
-          ...(await listed(context, name, partitionIndex, timestamp)),
+          ...(await lookUpOffset(context, name, partitionIndex, timestamp)),
         })),
       ),
     })),
   ),
 }));
 
-async function listed(
+async function lookUpOffset(
   { service, caller, signal }: RequestContext,
   topic: string,
   partition: number,
@@ -50,8 +50,8 @@ async function listed(
     if (isTimed && found.timestampMs === undefined) return { errorCode: KAFKA_ERROR.NONE, ...none };
     // If a batch uses an unsupported compression codec, only its first timestamp is known. Never report a timestamp
     // earlier than the requested one.
-    const leastMs = typeof at === 'object' ? at.timestampMs : NONE;
-    const timestamp = Math.max(found.timestampMs ?? NONE, leastMs);
+    const minTimestampMs = typeof at === 'object' ? at.timestampMs : NONE;
+    const timestamp = Math.max(found.timestampMs ?? NONE, minTimestampMs);
     return { errorCode: KAFKA_ERROR.NONE, timestamp, offset: found.offset, leaderEpoch: found.term };
   } catch (error) {
     if (error instanceof BellwetherError) return { errorCode: codeOf(error, 'listOffsets'), ...none };

@@ -1,24 +1,24 @@
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { GROUPS_TOPIC } from '../../groups/groups-topic.js';
 import type { PartitionDescription, TopicDescription } from '../../service/topics/topic-description.js';
-import { METADATA, NO_OPERATIONS } from '../protocol/apis.js';
+import { METADATA, AUTHORIZED_OPERATIONS_OMITTED } from '../protocol/apis.js';
 import { type Endpoint, endpointsOf, NO_BROKER } from './endpoints.js';
 import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { type RequestContext, serve } from './handler.js';
 
 /** Maximum time to wait for a topic to be auto-created. */
-const CREATE_MS_MAX = 5_000;
+const AUTO_CREATE_TIMEOUT_MS = 5_000;
 /** Maximum number of topics that one request can auto-create. Clients retry for the remaining topics. */
-const CREATED_MAX = 100;
+const AUTO_CREATE_TOPICS_MAX = 100;
 /**
  * Maximum time that a Metadata request waits for a leader election. Waiting is faster than reporting no leader,
  * after which librdkafka retries only a second later. The wait can block the client's next requests, so a full wait
  * is followed by `LEADER_WAIT_BACKOFF_MS` without waiting.
  */
 const LEADER_WAIT_MS = 300;
-const LEADER_WAIT_PAUSE_MS = 1_000;
+const LEADER_WAIT_BACKOFF_MS = 1_000;
 
-interface Wanted {
+interface RequestedTopic {
   readonly topic: string;
   readonly topicId: string;
 }
@@ -29,24 +29,24 @@ interface Wanted {
  */
 export const metadata = serve(METADATA, async (request, context) => {
   const { service, caller, version } = context;
-  const wanted = request.topics?.map(({ name = '', topicId }) => ({ topic: name, topicId }));
+  const requested = request.topics?.map(({ name = '', topicId }) => ({ topic: name, topicId }));
   // In version 0, an empty topic list means all topics.
-  const isAll = wanted === undefined || (version === 0 && wanted.length === 0);
-  const call = { timeoutMs: CREATE_MS_MAX, signal: context.signal };
+  const isAll = requested === undefined || (version === 0 && requested.length === 0);
+  const call = { timeoutMs: AUTO_CREATE_TIMEOUT_MS, signal: context.signal };
   const { connection } = context;
   const mayWait = !isAll && performance.now() >= connection.leaderWaitFromMs;
   const leaderWaitMs = mayWait ? LEADER_WAIT_MS : 0;
-  const askedMs = performance.now();
+  const startMs = performance.now();
   const found = await service
-    .lookUpTopics(caller, { topics: isAll ? undefined : wanted, leaderWaitMs }, call)
+    .lookUpTopics(caller, { topics: isAll ? undefined : requested, leaderWaitMs }, call)
     .catch(() => []);
-  const waitedMs = performance.now() - askedMs;
-  if (waitedMs >= LEADER_WAIT_MS) connection.leaderWaitFromMs = performance.now() + LEADER_WAIT_PAUSE_MS;
+  const waitedMs = performance.now() - startMs;
+  if (waitedMs >= LEADER_WAIT_MS) connection.leaderWaitFromMs = performance.now() + LEADER_WAIT_BACKOFF_MS;
   const mayCreate = version < 4 || request.allowAutoTopicCreation;
   const topics: (TopicDescription | BellwetherError)[] = [...found];
   const missing = [...topics.entries()].filter(([, each]) => mayCreate && isMissing(each));
-  const creations = missing.slice(0, CREATED_MAX).map(async ([at, each]) => {
-    topics[at] = await created(each, wanted?.[at], context);
+  const creations = missing.slice(0, AUTO_CREATE_TOPICS_MAX).map(async ([at, each]) => {
+    topics[at] = await autoCreateTopic(each, requested?.[at], context);
   });
   await Promise.all(creations);
   const { clusterId, brokers, controller } = await service.describeMembers(caller, {}, call);
@@ -60,10 +60,10 @@ export const metadata = serve(METADATA, async (request, context) => {
     controllerId: anyBroker?.nodeId ?? NO_BROKER,
     topics: topics.map((each, i) =>
       each instanceof BellwetherError
-        ? unknown(each, wanted?.[i])
-        : known(each, endpoints, (id) => numbers.get(id) ?? NO_BROKER),
+        ? toTopicError(each, requested?.[i])
+        : toTopicMetadata(each, endpoints, (id) => numbers.get(id) ?? NO_BROKER),
     ),
-    clusterAuthorizedOperations: NO_OPERATIONS,
+    clusterAuthorizedOperations: AUTHORIZED_OPERATIONS_OMITTED,
     errorCode: KAFKA_ERROR.NONE,
   };
 });
@@ -72,35 +72,35 @@ function isMissing(found: TopicDescription | BellwetherError): boolean {
   return found instanceof BellwetherError && found.reason === 'UNKNOWN_TOPIC_OR_PARTITION';
 }
 
-async function created(
+async function autoCreateTopic(
   found: TopicDescription | BellwetherError,
-  wanted: Wanted | undefined,
+  requested: RequestedTopic | undefined,
   { service, caller }: RequestContext,
 ): Promise<TopicDescription | BellwetherError> {
-  if (wanted === undefined || wanted.topic === '') return found;
-  const call = { timeoutMs: CREATE_MS_MAX };
+  if (requested === undefined || requested.topic === '') return found;
+  const call = { timeoutMs: AUTO_CREATE_TIMEOUT_MS };
   try {
-    return await service.createTopic(caller, { topic: wanted.topic, awaitsLeaders: true }, call);
+    return await service.createTopic(caller, { topic: requested.topic, awaitsLeaders: true }, call);
   } catch (error) {
     if (!(error instanceof BellwetherError)) throw error;
     if (error.reason !== 'TOPIC_ALREADY_EXISTS') return error;
-    const [again = found] = await service.lookUpTopics(caller, { topics: [wanted] }, call);
+    const [again = found] = await service.lookUpTopics(caller, { topics: [requested] }, call);
     return again;
   }
 }
 
-function unknown(error: BellwetherError, wanted: Wanted | undefined) {
+function toTopicError(error: BellwetherError, requested: RequestedTopic | undefined) {
   return {
     errorCode: codeOf(error, 'metadata'),
-    name: wanted?.topic === '' ? undefined : wanted?.topic,
-    topicId: wanted?.topicId ?? '',
+    name: requested?.topic === '' ? undefined : requested?.topic,
+    topicId: requested?.topicId ?? '',
     isInternal: false,
     partitions: [],
-    topicAuthorizedOperations: NO_OPERATIONS,
+    topicAuthorizedOperations: AUTHORIZED_OPERATIONS_OMITTED,
   };
 }
 
-function known(
+function toTopicMetadata(
   { topic, topicId, partitions }: TopicDescription,
   endpoints: ReadonlyMap<string, Endpoint>,
   numberOf: (broker: string) => number,
@@ -124,6 +124,6 @@ function known(
         offlineReplicas: numbers(each.offlineReplicas),
       };
     }),
-    topicAuthorizedOperations: NO_OPERATIONS,
+    topicAuthorizedOperations: AUTHORIZED_OPERATIONS_OMITTED,
   };
 }

@@ -12,7 +12,7 @@ import { brokerNames } from './endpoints.js';
 import { codeOf, KAFKA_ERROR, type KafkaOperation } from '../protocol/error-codes.js';
 import { type RequestContext, serve } from './handler.js';
 
-function callOf(timeoutMs: number) {
+function callOptions(timeoutMs: number) {
   return { timeoutMs: Math.min(Math.max(timeoutMs, 1), LIMITS.timeoutMsMax) };
 }
 
@@ -36,7 +36,7 @@ async function outcomeOf(operation: KafkaOperation, act: () => Promise<unknown>)
 export const createPartitions = serve(CREATE_PARTITIONS, async (request, context) => {
   const { service, caller } = context;
   const nameOf = await brokerNames(context);
-  const call = callOf(request.timeoutMs);
+  const call = callOptions(request.timeoutMs);
   return {
     results: await Promise.all(
       request.topics.map(async ({ name: topic, count: partitions, assignments: chosen }) => {
@@ -63,7 +63,7 @@ export const deleteRecords = serve(DELETE_RECORDS, async ({ topics, timeoutMs },
             lowWatermark = await service.deleteRecords(
               caller,
               { topic, partition, before },
-              callOf(timeoutMs),
+              callOptions(timeoutMs),
             );
           });
           return { partitionIndex: partition, lowWatermark, errorCode };
@@ -74,7 +74,7 @@ export const deleteRecords = serve(DELETE_RECORDS, async ({ topics, timeoutMs },
 }));
 
 async function brokerNumbers({ service, caller }: RequestContext): Promise<ReadonlyMap<string, number>> {
-  const { brokers } = await service.describeMembers(caller, {}, callOf(1));
+  const { brokers } = await service.describeMembers(caller, {}, callOptions(1));
   return new Map(brokers.map(({ id, number }) => [id, number]));
 }
 
@@ -84,7 +84,7 @@ export const alterPartitionReassignments = serve(
   async ({ topics, timeoutMs }, context) => {
     const { service, caller } = context;
     const nameOf = await brokerNames(context);
-    const call = callOf(timeoutMs);
+    const call = callOptions(timeoutMs);
     return {
       errorCode: KAFKA_ERROR.NONE,
       responses: await Promise.all(
@@ -114,12 +114,12 @@ export const listPartitionReassignments = serve(
     const numbersOf = (ids: readonly string[]) => ids.map((id) => numbers.get(id) ?? -1);
     let moving: Awaited<ReturnType<RequestContext['service']['listReassignments']>> = [];
     const outcome = await outcomeOf('partitions', async () => {
-      moving = await context.service.listReassignments(context.caller, {}, callOf(timeoutMs));
+      moving = await context.service.listReassignments(context.caller, {}, callOptions(timeoutMs));
     });
-    const isWanted = (topic: string, partition: number): boolean =>
+    const isRequested = (topic: string, partition: number): boolean =>
       wanted?.some(({ name, partitionIndexes }) => name === topic && partitionIndexes.includes(partition)) ??
       true;
-    const found = moving.filter(({ topic, partition }) => isWanted(topic, partition));
+    const found = moving.filter(({ topic, partition }) => isRequested(topic, partition));
     return {
       ...outcome,
       topics: [...new Set(found.map(({ topic }) => topic))].map((name) => ({
@@ -147,7 +147,7 @@ export const listPartitionReassignments = serve(
 export const electLeaders = serve(
   ELECT_LEADERS,
   async ({ topicPartitions, timeoutMs }, { service, caller }) => {
-    const call = callOf(timeoutMs);
+    const call = callOptions(timeoutMs);
     const topics = topicPartitions?.map(({ topic }) => ({ topic }));
     const known = await service.lookUpTopics(caller, { topics }, call);
     return {

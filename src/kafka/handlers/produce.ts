@@ -12,10 +12,10 @@ import type { ValueOf } from '../protocol/schema.js';
  * First Produce version that uses v2 record batches. Earlier versions are advertised but rejected: older librdkafka
  * releases disable compression unless those versions are advertised, but no release sends them.
  */
-const BATCHES_SINCE = 3;
+const RECORD_BATCH_V2_SINCE = 3;
 const NO_OFFSET = -1;
 /** Value of `logAppendTimeMs` when the records keep their producer timestamps (CreateTime). */
-const NO_TIME = -1;
+const NO_TIMESTAMP = -1;
 
 const ACKS: Readonly<Record<number, ProduceRequest['acks']>> = { [-1]: 'all', 0: 'none', 1: 'leader' };
 
@@ -28,9 +28,9 @@ type Partition = ValueOf<typeof PRODUCE.request>['topics'][number]['partitions']
 export const produce = serve(PRODUCE, async ({ acks: code, timeoutMs, topics }, context) => {
   const acks = ACKS[code];
   const write = async (topic: string, partition: Partition): Promise<ProduceOutcome | number> => {
-    if (context.version < BATCHES_SINCE) return KAFKA_ERROR.UNSUPPORTED_VERSION;
+    if (context.version < RECORD_BATCH_V2_SINCE) return KAFKA_ERROR.UNSUPPORTED_VERSION;
     if (acks === undefined) return KAFKA_ERROR.INVALID_REQUIRED_ACKS;
-    const batch = owned(partition.records ?? new Uint8Array());
+    const batch = copyIfSmallSlice(partition.records ?? new Uint8Array());
     const boundedMs = Math.min(Math.max(timeoutMs, 1), LIMITS.timeoutMsMax);
     return context.connection.writes.write({ topic, partition: partition.index, acks, batch }, boundedMs);
   };
@@ -48,7 +48,7 @@ export const produce = serve(PRODUCE, async ({ acks: code, timeoutMs, topics }, 
       name,
       partitions: partitions.map(({ index }, i) => ({
         index,
-        ...written(outcomes[nth]?.[i] ?? KAFKA_ERROR.UNKNOWN_SERVER_ERROR, hints),
+        ...toPartitionResponse(outcomes[nth]?.[i] ?? KAFKA_ERROR.UNKNOWN_SERVER_ERROR, hints),
         logStartOffset: NO_OFFSET,
         recordErrors: recordErrorsOf(outcomes[nth]?.[i]),
       })),
@@ -58,17 +58,17 @@ export const produce = serve(PRODUCE, async ({ acks: code, timeoutMs, topics }, 
   };
 });
 
-function written(outcome: ProduceOutcome | number, hints: LeaderHints) {
+function toPartitionResponse(outcome: ProduceOutcome | number, hints: LeaderHints) {
   if (typeof outcome === 'number')
-    return { errorCode: outcome, baseOffset: NO_OFFSET, logAppendTimeMs: NO_TIME };
+    return { errorCode: outcome, baseOffset: NO_OFFSET, logAppendTimeMs: NO_TIMESTAMP };
   if (!(outcome instanceof BellwetherError)) {
-    const { baseOffset = NO_OFFSET, appendedMs: logAppendTimeMs = NO_TIME } = outcome;
+    const { baseOffset = NO_OFFSET, appendedMs: logAppendTimeMs = NO_TIMESTAMP } = outcome;
     return { errorCode: KAFKA_ERROR.NONE, baseOffset, logAppendTimeMs };
   }
   return {
     errorCode: codeOf(outcome, 'produce'),
     baseOffset: NO_OFFSET,
-    logAppendTimeMs: NO_TIME,
+    logAppendTimeMs: NO_TIMESTAMP,
     errorMessage: outcome.message,
     currentLeader: hints.of(outcome),
   };
@@ -86,6 +86,6 @@ function recordErrorsOf(outcome: ProduceOutcome | number | undefined) {
  * Copies a batch that occupies less than half of its underlying buffer. The log caches the batch for a while, which
  * would otherwise keep the whole buffer from being garbage collected.
  */
-function owned(batch: Uint8Array): Uint8Array {
+function copyIfSmallSlice(batch: Uint8Array): Uint8Array {
   return batch.length * 2 < batch.buffer.byteLength ? Buffer.from(batch) : batch;
 }

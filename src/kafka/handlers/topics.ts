@@ -4,13 +4,13 @@ import { brokerNames } from './endpoints.js';
 import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { type RequestContext, serve } from './handler.js';
 import type { ValueOf } from '../protocol/schema.js';
-import { settingsOf } from './topic-settings.js';
+import { settingsOf } from './topic-configs.js';
 import { CREATE_TOPICS, DELETE_TOPICS } from '../protocol/topic-apis.js';
 
 /** Partition count or replication factor that selects the broker's default. */
 const DEFAULT = -1;
 
-type Wanted = ValueOf<typeof CREATE_TOPICS.request>['topics'][number];
+type CreatableTopic = ValueOf<typeof CREATE_TOPICS.request>['topics'][number];
 
 function boundedMs(timeoutMs: number): number {
   return Math.min(Math.max(timeoutMs, 1), LIMITS.timeoutMsMax);
@@ -18,10 +18,10 @@ function boundedMs(timeoutMs: number): number {
 
 export const createTopics = serve(CREATE_TOPICS, async ({ topics, timeoutMs, validateOnly }, context) => ({
   topics: await Promise.all(
-    topics.map(async (wanted) => {
-      const { name } = wanted;
+    topics.map(async (requested) => {
+      const { name } = requested;
       try {
-        return { name, ...(await created(wanted, boundedMs(timeoutMs), validateOnly, context)) };
+        return { name, ...(await createOneTopic(requested, boundedMs(timeoutMs), validateOnly, context)) };
       } catch (error) {
         if (!(error instanceof BellwetherError)) throw error;
         const counts = { numPartitions: DEFAULT, replicationFactor: DEFAULT };
@@ -37,8 +37,8 @@ export const createTopics = serve(CREATE_TOPICS, async ({ topics, timeoutMs, val
   ),
 }));
 
-async function created(
-  { name: topic, numPartitions, replicationFactor, assignments, configs }: Wanted,
+async function createOneTopic(
+  { name: topic, numPartitions, replicationFactor, assignments, configs }: CreatableTopic,
   timeoutMs: number,
   isDryRun: boolean,
   context: RequestContext,
@@ -67,7 +67,7 @@ async function created(
  * Converts manual replica assignments to lists of broker IDs, ordered by partition. Partitions must be numbered
  * consecutively from 0.
  */
-async function replicasOf(assignments: Wanted['assignments'], context: RequestContext) {
+async function replicasOf(assignments: CreatableTopic['assignments'], context: RequestContext) {
   const names = await brokerNames(context);
   const sorted = [...assignments].sort((a, b) => a.partitionIndex - b.partitionIndex);
   if (sorted.some(({ partitionIndex }, nth) => partitionIndex !== nth)) {
@@ -79,18 +79,18 @@ async function replicasOf(assignments: Wanted['assignments'], context: RequestCo
 }
 
 export const deleteTopics = serve(DELETE_TOPICS, async ({ topics, topicNames, timeoutMs }, context) => {
-  const wanted = [
+  const requested = [
     ...topicNames.map((topic) => ({ topic, topicId: '' })),
     ...topics.map(({ name: topic = '', topicId }) => ({ topic, topicId })),
   ];
-  const found = await context.service.lookUpTopics(context.caller, { topics: wanted }, { timeoutMs });
+  const found = await context.service.lookUpTopics(context.caller, { topics: requested }, { timeoutMs });
   return {
     responses: await Promise.all(
       found.map(async (each, i) => {
-        const { topic = '', topicId = '' } = each instanceof BellwetherError ? { ...wanted[i] } : each;
+        const { topic = '', topicId = '' } = each instanceof BellwetherError ? { ...requested[i] } : each;
         const name = topic === '' ? undefined : topic;
         const error =
-          each instanceof BellwetherError ? each : await deleted(topic, boundedMs(timeoutMs), context);
+          each instanceof BellwetherError ? each : await deleteOneTopic(topic, boundedMs(timeoutMs), context);
         const errorCode = error === undefined ? KAFKA_ERROR.NONE : codeOf(error, 'deleteTopics');
         return { name, topicId, errorCode, errorMessage: error?.message };
       }),
@@ -98,7 +98,7 @@ export const deleteTopics = serve(DELETE_TOPICS, async ({ topics, topicNames, ti
   };
 });
 
-async function deleted(
+async function deleteOneTopic(
   topic: string,
   timeoutMs: number,
   { service, caller }: RequestContext,

@@ -43,10 +43,10 @@ export class ConnectionWrites {
     return new Promise((resolve) => {
       this.#waiting.set(id, resolve);
       this.#stream?.then(
-        (stream) => stream.take({ id, request, timeoutMs }),
+        (stream) => stream.enqueue({ id, request, timeoutMs }),
         (error: unknown) => {
           this.#stream = undefined;
-          this.#answer(
+          this.#complete(
             id,
             error instanceof BellwetherError ? error : new BellwetherError('INTERNAL', String(error)),
           );
@@ -64,7 +64,7 @@ export class ConnectionWrites {
   /** Re-evaluates backpressure after the client has read pending responses. */
   pace(): void {
     void this.#stream?.then(
-      (stream) => stream.pace(),
+      (stream) => stream.updateFlowControl(),
       () => undefined,
     );
   }
@@ -78,7 +78,7 @@ export class ConnectionWrites {
   }
 
   /** Discards the produce stream after the connection's user has changed. No writes may be in flight. */
-  renew(): void {
+  reset(): void {
     this.lost();
     this.#stream = undefined;
   }
@@ -89,7 +89,7 @@ export class ConnectionWrites {
       get isFull() {
         return connection.isFull;
       },
-      answer: (id: number, outcome: ProduceOutcome) => this.#answer(id, outcome),
+      respond: (id: number, outcome: ProduceOutcome) => this.#complete(id, outcome),
       pause: () => connection.pause(),
       resume: () => connection.resume(),
       close: () => connection.end(),
@@ -97,7 +97,7 @@ export class ConnectionWrites {
     return this.#service.openProduceStream(connection.caller, client, { timeoutMs: Infinity });
   }
 
-  #answer(id: number, outcome: ProduceOutcome): void {
+  #complete(id: number, outcome: ProduceOutcome): void {
     const resolve = this.#waiting.get(id);
     this.#waiting.delete(id);
     resolve?.(outcome);

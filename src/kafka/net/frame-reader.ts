@@ -17,7 +17,7 @@ const RUN_BYTES = 16_384;
  * Maximum size of a partial frame's buffer, as a multiple of the bytes received so far. This prevents a client from
  * allocating broker memory just by declaring a large frame size.
  */
-const ROOM_FACTOR = 8;
+const GROWTH_FACTOR = 8;
 
 const NO_BYTES = Buffer.alloc(0);
 
@@ -28,7 +28,7 @@ export class FrameReader {
   #part = NO_BYTES;
   #partBytes = 0;
   /** Number of bytes received and not yet removed by `shift`. */
-  heldBytes = 0;
+  bufferedBytes = 0;
 
   /**
    * Copies a received chunk into the reader.
@@ -36,7 +36,7 @@ export class FrameReader {
    * @throws MalformedMessageError if a frame size is out of range
    */
   take(chunk: Buffer): void {
-    this.heldBytes += chunk.length;
+    this.bufferedBytes += chunk.length;
     for (let at = 0; at < chunk.length;) {
       const end = this.#partBytes === 0 ? endOfRun(chunk, at) : at;
       if (end === at) at += this.#takePart(chunk, at);
@@ -60,7 +60,7 @@ export class FrameReader {
     const run = this.#runs[0];
     if (run === undefined) return;
     const size = frameBytes(run, 0);
-    this.heldBytes -= size;
+    this.bufferedBytes -= size;
     if (run.length > size) this.#runs[0] = run.subarray(size);
     else this.#runs.shift();
   }
@@ -70,9 +70,9 @@ export class FrameReader {
     const wanted = this.#partBytes < SIZE_BYTES ? SIZE_BYTES : frameBytes(this.#part, 0);
     const filled = Math.min(wanted, this.#partBytes + chunk.length - at);
     if (filled > this.#part.length) {
-      const room = Buffer.allocUnsafe(Math.min(wanted, ROOM_FACTOR * filled));
-      this.#part.copy(room, 0, 0, this.#partBytes);
-      this.#part = room;
+      const grown = Buffer.allocUnsafe(Math.min(wanted, GROWTH_FACTOR * filled));
+      this.#part.copy(grown, 0, 0, this.#partBytes);
+      this.#part = grown;
     }
     const taken = chunk.copy(this.#part, this.#partBytes, at);
     this.#partBytes = filled;

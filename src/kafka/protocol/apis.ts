@@ -22,7 +22,7 @@ import {
 } from './schema.js';
 
 /** Value of an authorized operations field that indicates that the operations are omitted. */
-export const NO_OPERATIONS = -(2 ** 31);
+export const AUTHORIZED_OPERATIONS_OMITTED = -(2 ** 31);
 
 const ENDPOINT = { nodeId: int32(), host: string(), port: int32(), rack: nullableString() };
 const LEADER = { leaderId: int32(), leaderEpoch: int32() };

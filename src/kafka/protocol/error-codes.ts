@@ -4,7 +4,7 @@
  * AbstractCoordinator and OffsetFetcherUtils.
  */
 import type { BellwetherError, Reason } from '../../errors/bellwether-error.js';
-import type { Refusal } from '../../groups/membership.js';
+import type { GroupRejection } from '../../groups/membership.js';
 
 export const KAFKA_ERROR = {
   UNKNOWN_SERVER_ERROR: -1,
@@ -99,7 +99,7 @@ const CODES: Partial<Record<Reason, number>> = {
  * Error codes that clients handle for each API. Any other code is replaced by the last entry in the list. Undefined
  * means that every code is allowed.
  */
-const HANDLED = {
+const HANDLED_CODES = {
   produce: undefined,
   fetch: [1, 3, 6, 29, 56, 74, 75, 100, 6],
   listOffsets: [3, 5, 6, 29, 43, 56, 74, 75, 5],
@@ -117,7 +117,7 @@ const HANDLED = {
 } as const satisfies Record<string, readonly number[] | undefined>;
 
 /** Kafka error codes for group coordinator errors. */
-const REFUSAL_CODES: Readonly<Record<Refusal['refusal'], number>> = {
+const GROUP_ERROR_CODES: Readonly<Record<GroupRejection['refusal'], number>> = {
   notCoordinator: KAFKA_ERROR.NOT_COORDINATOR,
   notAvailable: KAFKA_ERROR.COORDINATOR_NOT_AVAILABLE,
   memberIdRequired: KAFKA_ERROR.MEMBER_ID_REQUIRED,
@@ -134,15 +134,15 @@ const REFUSAL_CODES: Readonly<Record<Refusal['refusal'], number>> = {
   denied: KAFKA_ERROR.GROUP_AUTHORIZATION_FAILED,
 };
 
-export function codeOfRefusal({ refusal }: Refusal): number {
-  return REFUSAL_CODES[refusal];
+export function groupErrorCode({ refusal }: GroupRejection): number {
+  return GROUP_ERROR_CODES[refusal];
 }
 
-export type KafkaOperation = keyof typeof HANDLED;
+export type KafkaOperation = keyof typeof HANDLED_CODES;
 
 export function codeOf(error: BellwetherError, operation: KafkaOperation): number {
-  const code = special(error, operation) ?? CODES[error.reason] ?? KAFKA_ERROR.UNKNOWN_SERVER_ERROR;
-  const handled: readonly number[] | undefined = HANDLED[operation];
+  const code = specificErrorCode(error, operation) ?? CODES[error.reason] ?? KAFKA_ERROR.UNKNOWN_SERVER_ERROR;
+  const handled: readonly number[] | undefined = HANDLED_CODES[operation];
   return handled === undefined || handled.includes(code) ? code : (handled.at(-1) ?? code);
 }
 
@@ -159,17 +159,21 @@ const FIELD_CODES: Readonly<Record<string, number>> = {
 };
 
 /** Kafka error codes for authorization failures, keyed by resource type. */
-const DENIED: Readonly<Record<string, number>> = {
+const AUTHORIZATION_CODES: Readonly<Record<string, number>> = {
   topic: KAFKA_ERROR.TOPIC_AUTHORIZATION_FAILED,
   group: KAFKA_ERROR.GROUP_AUTHORIZATION_FAILED,
 };
 
-function special({ reason, metadata }: BellwetherError, operation: KafkaOperation): number | undefined {
+function specificErrorCode(
+  { reason, metadata }: BellwetherError,
+  operation: KafkaOperation,
+): number | undefined {
   if (reason === 'INVALID_REQUEST') return FIELD_CODES[metadata['field']?.split('.')[0] ?? ''];
   if (reason === 'PERMISSION_DENIED' || reason === 'UNAUTHENTICATED') {
-    const isOfCluster = operation === 'initProducerId';
+    const isClusterOperation = operation === 'initProducerId';
     return (
-      (isOfCluster ? undefined : DENIED[metadata['on'] ?? '']) ?? KAFKA_ERROR.CLUSTER_AUTHORIZATION_FAILED
+      (isClusterOperation ? undefined : AUTHORIZATION_CODES[metadata['on'] ?? '']) ??
+      KAFKA_ERROR.CLUSTER_AUTHORIZATION_FAILED
     );
   }
   if (reason === 'FENCED_TERM') {

@@ -7,7 +7,7 @@
 import { MalformedMessageError, type WireReader, WireWriter } from './wire.js';
 
 /** A message version, and whether that version uses the flexible encoding. */
-export interface Form {
+export interface MessageFormat {
   readonly version: number;
   readonly isFlexible: boolean;
 }
@@ -19,7 +19,7 @@ export interface Codec<T> {
 
 export interface Field<T> {
   /** Default value of the field in versions that do not include it. */
-  readonly absent: T;
+  readonly defaultValue: T;
   readonly since: number;
   readonly until: number;
   /**
@@ -27,7 +27,7 @@ export interface Field<T> {
    * fields, and only if they have a value.
    */
   readonly tag: number | undefined;
-  codec(form: Form): Codec<T>;
+  codec(format: MessageFormat): Codec<T>;
 }
 
 export interface FieldOptions {
@@ -49,13 +49,18 @@ export type ValueOf<S extends Shape> = {
   readonly [Name in Exclude<keyof S, OptionalNames<S>>]: FieldValue<S[Name]>;
 } & { readonly [Name in OptionalNames<S>]?: FieldValue<S[Name]> };
 
-function field<T>(absent: T, options: FieldOptions, codec: (form: Form) => Codec<T>, tag?: number): Field<T> {
+function field<T>(
+  defaultValue: T,
+  options: FieldOptions,
+  codec: (format: MessageFormat) => Codec<T>,
+  tag?: number,
+): Field<T> {
   const { since = 0, until = Infinity } = options;
-  return { absent, since, until, tag, codec };
+  return { defaultValue, since, until, tag, codec };
 }
 
-function scalar<T>(absent: T, codec: Codec<T>) {
-  return (options: FieldOptions = {}): Field<T> => field(absent, options, () => codec);
+function scalar<T>(defaultValue: T, codec: Codec<T>) {
+  return (options: FieldOptions = {}): Field<T> => field(defaultValue, options, () => codec);
 }
 
 export const int8 = scalar(0, { read: (r) => r.int8(), write: (w, value) => w.int8(value) });
@@ -89,7 +94,7 @@ export const uuid = scalar('', {
  * Returns the codec for a length prefix: int16 for strings and int32 for other types, or an unsigned varint of the
  * length plus one in flexible versions.
  */
-function sized(isText: boolean, { isFlexible }: Form) {
+function lengthCodec(isText: boolean, { isFlexible }: MessageFormat) {
   return {
     /** Reads a length. Returns undefined for a null value. */
     read(reader: WireReader): number | undefined {
@@ -110,8 +115,8 @@ function payload<T>(
   fromBytes: (bytes: Buffer) => T,
   { nullSince = 0 }: FieldOptions,
 ) {
-  return (form: Form): Codec<T | undefined> => {
-    const size = sized(isText, form);
+  return (format: MessageFormat): Codec<T | undefined> => {
+    const size = lengthCodec(isText, format);
     return {
       read(reader) {
         const length = size.read(reader);
@@ -119,7 +124,7 @@ function payload<T>(
       },
       write(writer, value) {
         if (value === undefined) {
-          size.write(writer, form.version >= nullSince ? undefined : 0);
+          size.write(writer, format.version >= nullSince ? undefined : 0);
           return;
         }
         const bytes = toBytes(value);
@@ -131,9 +136,11 @@ function payload<T>(
 }
 
 /** Wraps a nullable codec so that it rejects null when decoding. */
-function required<T>(codec: (form: Form) => Codec<T | undefined>): (form: Form) => Codec<T> {
-  return (form) => {
-    const nullable = codec(form);
+function required<T>(
+  codec: (format: MessageFormat) => Codec<T | undefined>,
+): (format: MessageFormat) => Codec<T> {
+  return (format) => {
+    const nullable = codec(format);
     return {
       read(reader) {
         const value = nullable.read(reader);
@@ -176,8 +183,8 @@ export const nullableBytes = (options: FieldOptions = {}): Field<Uint8Array | un
  * written as null, because librdkafka would discard the whole response.
  */
 export const pieces = (options: FieldOptions = {}): Field<readonly Uint8Array[]> =>
-  field<readonly Uint8Array[]>([], options, (form) => {
-    const size = sized(false, form);
+  field<readonly Uint8Array[]>([], options, (format) => {
+    const size = lengthCodec(false, format);
     return {
       read: (reader) => [reader.take(size.read(reader) ?? 0)],
       write(writer, value) {
@@ -199,18 +206,20 @@ function isField(element: Element): element is Field<unknown> {
 }
 
 function elements<E extends Element>(element: E, { nullSince = 0 }: FieldOptions) {
-  return (form: Form): Codec<readonly ElementValue<E>[] | undefined> => {
-    const size = sized(false, form);
-    const codec = (isField(element) ? element.codec(form) : struct(element, form)) as Codec<ElementValue<E>>;
+  return (format: MessageFormat): Codec<readonly ElementValue<E>[] | undefined> => {
+    const size = lengthCodec(false, format);
+    const codec = (isField(element) ? element.codec(format) : struct(element, format)) as Codec<
+      ElementValue<E>
+    >;
     return {
       read(reader) {
         const count = size.read(reader);
         if (count === undefined) return undefined;
-        reader.allowElements(count);
+        reader.reserveElements(count);
         return Array.from({ length: count }, () => codec.read(reader));
       },
       write(writer, values) {
-        size.write(writer, values?.length ?? (form.version >= nullSince ? undefined : 0));
+        size.write(writer, values?.length ?? (format.version >= nullSince ? undefined : 0));
         for (const value of values ?? []) codec.write(writer, value);
       },
     };
@@ -239,7 +248,7 @@ export const tagged = <S extends Shape>(
   field<ValueOf<S> | undefined>(
     undefined,
     options,
-    (form) => struct(shape, form) as Codec<ValueOf<S> | undefined>,
+    (format) => struct(shape, format) as Codec<ValueOf<S> | undefined>,
     tag,
   );
 
@@ -252,26 +261,26 @@ export const taggedArray = <E extends Element>(
   field<readonly ElementValue<E>[] | undefined>(undefined, options, elements(element, options), tag);
 
 /** Builds the codec of a struct for one message version. */
-export function struct<S extends Shape>(shape: S, form: Form): Codec<ValueOf<S>> {
+export function struct<S extends Shape>(shape: S, format: MessageFormat): Codec<ValueOf<S>> {
   const all = Object.entries(shape);
-  const present = all.filter(([, { since, until }]) => since <= form.version && form.version <= until);
+  const present = all.filter(([, { since, until }]) => since <= format.version && format.version <= until);
   const plain = present
     .filter(([, { tag }]) => tag === undefined)
-    .map(([name, each]) => ({ name, codec: each.codec(form) }));
+    .map(([name, each]) => ({ name, codec: each.codec(format) }));
   const optional = present.flatMap(([name, each]) =>
-    each.tag === undefined ? [] : [{ name, tag: each.tag, codec: each.codec(form) }],
+    each.tag === undefined ? [] : [{ name, tag: each.tag, codec: each.codec(format) }],
   );
-  const absent = Object.fromEntries(all.map(([name, each]) => [name, each.absent]));
+  const defaultValue = Object.fromEntries(all.map(([name, each]) => [name, each.defaultValue]));
   return {
     read(reader) {
-      const value: Record<string, unknown> = { ...absent };
+      const value: Record<string, unknown> = { ...defaultValue };
       for (const { name, codec } of plain) value[name] = codec.read(reader);
-      if (!form.isFlexible) return value as ValueOf<S>;
+      if (!format.isFlexible) return value as ValueOf<S>;
       const tagCount = reader.uvarint();
-      reader.allowElements(tagCount);
+      reader.reserveElements(tagCount);
       for (let i = 0; i < tagCount; i++) {
         const tag = reader.uvarint();
-        const content = reader.part(reader.uvarint());
+        const content = reader.slice(reader.uvarint());
         const known = optional.find((each) => each.tag === tag);
         if (known !== undefined) value[known.name] = known.codec.read(content);
       }
@@ -280,7 +289,7 @@ export function struct<S extends Shape>(shape: S, form: Form): Codec<ValueOf<S>>
     write(writer, value) {
       const values = value as Readonly<Record<string, unknown>>;
       for (const { name, codec } of plain) codec.write(writer, values[name]);
-      if (!form.isFlexible) return;
+      if (!format.isFlexible) return;
       const given = optional.filter(({ name }) => values[name] !== undefined);
       writer.uvarint(given.length);
       for (const { name, tag, codec } of given) {
@@ -324,10 +333,10 @@ export function codecOf<Request extends Shape, Response extends Shape>(
 ): ApiCodec<Request, Response> {
   const versions = compiled.get(description) ?? new Map<number, ApiCodec>();
   compiled.set(description, versions);
-  const form = { version, isFlexible: version >= description.flexible };
+  const format = { version, isFlexible: version >= description.flexible };
   const known = versions.get(version) ?? {
-    request: struct(description.request, form),
-    response: struct(description.response, form),
+    request: struct(description.request, format),
+    response: struct(description.response, format),
   };
   versions.set(version, known);
   return known as ApiCodec<Request, Response>;

@@ -71,7 +71,7 @@ export class WireReader {
   }
 
   /** Consumes the next `size` bytes and returns a reader limited to them. */
-  part(size: number): WireReader {
+  slice(size: number): WireReader {
     return new WireReader(this.take(size), this.#elements);
   }
 
@@ -80,7 +80,7 @@ export class WireReader {
    *
    * @throws MalformedMessageError if the message has too many elements
    */
-  allowElements(count: number): void {
+  reserveElements(count: number): void {
     this.#elements.left -= count;
     if (this.#elements.left < 0) throw new MalformedMessageError('message has too many elements');
   }
@@ -97,7 +97,7 @@ export class WireReader {
  * Minimum size of a buffer that is sent without copying. Smaller buffers are copied, because each separate buffer
  * adds overhead to the write system call.
  */
-const PIECE_BYTES_MIN = 1024;
+const ZERO_COPY_BYTES_MIN = 1024;
 const BUFFER_BYTES = 1024;
 
 /** Writes a message as a list of buffers, without copying large payloads. */
@@ -115,29 +115,29 @@ export class WireWriter {
   }
 
   int8(value: number): void {
-    const at = this.#room(1);
+    const at = this.#reserve(1);
     this.#buffer.writeInt8(value, at);
   }
 
   int16(value: number): void {
-    const at = this.#room(2);
+    const at = this.#reserve(2);
     this.#buffer.writeInt16BE(value, at);
   }
 
   int32(value: number): void {
-    const at = this.#room(4);
+    const at = this.#reserve(4);
     this.#buffer.writeInt32BE(value, at);
   }
 
   /** Reserves space for an int32 and returns a function that writes its value later. */
   reserveInt32(): (value: number) => void {
-    const at = this.#room(4);
+    const at = this.#reserve(4);
     const buffer = this.#buffer;
     return (value) => buffer.writeInt32BE(value, at);
   }
 
   int64(value: number): void {
-    const at = this.#room(8);
+    const at = this.#reserve(8);
     this.#buffer.writeInt32BE(Math.floor(value / 2 ** 32), at);
     this.#buffer.writeUInt32BE(value - Math.floor(value / 2 ** 32) * 2 ** 32, at + 4);
   }
@@ -150,8 +150,8 @@ export class WireWriter {
 
   /** Writes raw bytes. A large buffer is not copied, so it must not be modified until it has been sent. */
   bytes(bytes: Uint8Array): void {
-    if (bytes.length < PIECE_BYTES_MIN) {
-      const at = this.#room(bytes.length);
+    if (bytes.length < ZERO_COPY_BYTES_MIN) {
+      const at = this.#reserve(bytes.length);
       this.#buffer.set(bytes, at);
       return;
     }
@@ -165,7 +165,7 @@ export class WireWriter {
     return this.#pieces;
   }
 
-  #room(size: number): number {
+  #reserve(size: number): number {
     if (this.#end + size > this.#buffer.length) {
       this.#seal();
       this.#buffer = Buffer.allocUnsafe(Math.max(BUFFER_BYTES, size));

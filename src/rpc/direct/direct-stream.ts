@@ -5,7 +5,7 @@
  */
 
 import type { Socket } from 'node:net';
-import { lendChunks } from '../../net/socket-reads.js';
+import { readWithSharedBuffer } from '../../net/socket-reads.js';
 import { FLAG, FRAME, frame, MESSAGE_PREFIX_BYTES, STREAM, windowUpdate } from './frames.js';
 import { type Frame, MessageReader } from './message-reader.js';
 import { MessageWriter } from './message-writer.js';
@@ -14,7 +14,7 @@ import { MessageWriter } from './message-writer.js';
  * Interval between HTTP/2 pings. Both sides send pings, so a side that has paused reading is still detected as
  * alive.
  */
-const PING_MS = 1_000;
+const PING_INTERVAL_MS = 1_000;
 /** Number of ping intervals without any received data after which the connection is considered lost. */
 const SILENT_PINGS_MAX = 3;
 /** Number of received bytes after which WINDOW_UPDATE frames replenish the sender's flow-control windows. */
@@ -53,13 +53,13 @@ export class DirectStream<In, Out> {
     this.#writer = new MessageWriter(socket);
     const reader = new MessageReader({
       onMessage: (bytes) => this.#deliver(options.decode(bytes)),
-      onFrame: (received) => this.#takeFrame(received),
+      onFrame: (received) => this.#handleFrame(received),
     });
     socket.setNoDelay(true);
-    lendChunks(socket, (chunk) => {
+    readWithSharedBuffer(socket, (chunk) => {
       // Start pinging only after the first byte arrives. Until then, the connect timeout applies, which may be
       // longer.
-      this.#pings ??= setInterval(() => this.#ping(), PING_MS).unref();
+      this.#pings ??= setInterval(() => this.#ping(), PING_INTERVAL_MS).unref();
       this.#silentPings = 0;
       try {
         reader.take(chunk);
@@ -90,7 +90,7 @@ export class DirectStream<In, Out> {
   send(message: Out): void {
     const pieces = this.#options.encode(message);
     const sizeBytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
-    if (this.#hasRoomFor(MESSAGE_PREFIX_BYTES + sizeBytes)) this.#writer.write(pieces, sizeBytes);
+    if (this.#checkBufferSpace(MESSAGE_PREFIX_BYTES + sizeBytes)) this.#writer.write(pieces, sizeBytes);
   }
 
   /** Stops reading from the socket until `resume` is called. */
@@ -107,7 +107,7 @@ export class DirectStream<In, Out> {
     this.#socket.destroy();
   }
 
-  #hasRoomFor(sizeBytes: number): boolean {
+  #checkBufferSpace(sizeBytes: number): boolean {
     if (this.bufferedBytes + sizeBytes > this.#options.bufferBytesMax) this.close();
     return !this.#socket.destroyed;
   }
@@ -126,12 +126,12 @@ export class DirectStream<In, Out> {
    * Handles a received frame. GOAWAY is ignored because the connection carries no further calls, and the sender of
    * GOAWAY closes the current one.
    */
-  #takeFrame({ type, flags, stream, sizeBytes, payload }: Frame): void {
+  #handleFrame({ type, flags, stream, sizeBytes, payload }: Frame): void {
     const isLast = (type === FRAME.DATA || type === FRAME.HEADERS) && (flags & FLAG.END_STREAM) !== 0;
     const wantsAck = (flags & FLAG.ACK) === 0;
     if (isLast || type === FRAME.RST_STREAM) this.close();
-    else if (type === FRAME.DATA) this.#returnWindows(sizeBytes);
-    else if (type === FRAME.WINDOW_UPDATE) this.#writer.widenWindow(stream, payload);
+    else if (type === FRAME.DATA) this.#replenishWindows(sizeBytes);
+    else if (type === FRAME.WINDOW_UPDATE) this.#writer.applyWindowUpdate(stream, payload);
     else if (type === FRAME.PING && wantsAck) this.#sendFrame(frame(type, FLAG.ACK, stream, payload));
     else if (type === FRAME.SETTINGS && wantsAck) {
       // Acknowledge first, because the remote side enforces its old settings until it receives the acknowledgement.
@@ -140,7 +140,7 @@ export class DirectStream<In, Out> {
     }
   }
 
-  #returnWindows(sizeBytes: number): void {
+  #replenishWindows(sizeBytes: number): void {
     this.#receivedBytes += sizeBytes;
     if (this.#receivedBytes < WINDOW_STEP_BYTES) return;
     this.#sendFrame(
@@ -156,6 +156,6 @@ export class DirectStream<In, Out> {
   }
 
   #sendFrame(bytes: Buffer): void {
-    if (this.#hasRoomFor(bytes.length)) this.#socket.write(bytes);
+    if (this.#checkBufferSpace(bytes.length)) this.#socket.write(bytes);
   }
 }

@@ -45,17 +45,17 @@ function peek(socket: Socket, opening: Buffer, decided: (matches: boolean) => vo
   const end = (): void => void socket.destroy();
   const timer = setTimeout(end, HANDSHAKE_MS_MAX).unref();
   let seen = Buffer.alloc(0);
-  const look = (): void => {
+  const onReadable = (): void => {
     const chunk: unknown = socket.read();
     if (!Buffer.isBuffer(chunk)) return;
     seen = Buffer.concat([seen, chunk]);
     const matches = seen.subarray(0, opening.length).equals(opening.subarray(0, seen.length));
     if (matches && seen.length < opening.length) return;
     clearTimeout(timer);
-    socket.off('readable', look).off('end', end);
+    socket.off('readable', onReadable).off('end', end);
     socket.unshift(seen);
     decided(matches);
   };
-  socket.on('readable', look).on('end', end).on('error', end);
+  socket.on('readable', onReadable).on('end', end).on('error', end);
   socket.once('close', () => clearTimeout(timer));
 }

@@ -28,13 +28,13 @@ const NO_BYTES = Buffer.alloc(0);
 
 export class MessageReader {
   readonly #events: ReaderEvents;
-  readonly #header = new Filling(FRAME_HEADER_BYTES);
-  readonly #prefix = new Filling(MESSAGE_PREFIX_BYTES);
+  readonly #header = new FixedBuffer(FRAME_HEADER_BYTES);
+  readonly #prefix = new FixedBuffer(MESSAGE_PREFIX_BYTES);
   #frame: Frame | undefined;
   /** Number of bytes of the current frame not yet received, and the number of padding bytes at its end. */
   #leftBytes = 0;
   #paddingBytes = 0;
-  #message: Filling | undefined;
+  #message: FixedBuffer | undefined;
 
   constructor(events: ReaderEvents) {
     this.#events = events;
@@ -96,11 +96,11 @@ export class MessageReader {
   }
 }
 
-function messageAfter(prefix: Buffer): Filling {
+function messageAfter(prefix: Buffer): FixedBuffer {
   if (prefix[0] !== 0) throw new RangeError('compressed gRPC messages are not supported');
   const sizeBytes = prefix.readUInt32BE(1);
   if (sizeBytes > PEER_MESSAGE_BYTES_MAX) throw new RangeError('gRPC message is too large');
-  return new Filling(sizeBytes);
+  return new FixedBuffer(sizeBytes);
 }
 
 /**
@@ -110,7 +110,7 @@ function messageAfter(prefix: Buffer): Filling {
 const NATIVE_COPY_BYTES_MIN = 64;
 
 /** A fixed-size buffer that is filled incrementally from received chunks. */
-class Filling {
+class FixedBuffer {
   readonly #bytes: Buffer;
   #filled = 0;
 

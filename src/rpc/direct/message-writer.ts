@@ -77,7 +77,7 @@ export class MessageWriter {
    *
    * @throws RangeError if the payload is malformed
    */
-  widenWindow(stream: number, payload: Buffer): void {
+  applyWindowUpdate(stream: number, payload: Buffer): void {
     const bytes = payload.readUInt32BE(0) & WINDOW_BYTES_MAX;
     if (stream === STREAM.CALL) this.#callWindowBytes += bytes;
     else this.#connectionWindowBytes += bytes;
@@ -109,14 +109,14 @@ export class MessageWriter {
     const pieces: Uint8Array[] = [];
     let taken = 0;
     for (let left = sizeBytes; left > 0; left -= this.#frameBytesMax) {
-      let room = Math.min(left, this.#frameBytesMax);
-      pieces.push(frameHeader(FRAME.DATA, FLAG.NONE, STREAM.CALL, room));
-      for (let piece = waiting[taken]; piece !== undefined && room > 0; piece = waiting[taken]) {
-        const fits = piece.length <= room;
-        pieces.push(fits ? piece : piece.subarray(0, room));
+      let frameBytesLeft = Math.min(left, this.#frameBytesMax);
+      pieces.push(frameHeader(FRAME.DATA, FLAG.NONE, STREAM.CALL, frameBytesLeft));
+      for (let piece = waiting[taken]; piece !== undefined && frameBytesLeft > 0; piece = waiting[taken]) {
+        const fits = piece.length <= frameBytesLeft;
+        pieces.push(fits ? piece : piece.subarray(0, frameBytesLeft));
         if (fits) taken += 1;
-        else waiting[taken] = piece.subarray(room);
-        room -= piece.length;
+        else waiting[taken] = piece.subarray(frameBytesLeft);
+        frameBytesLeft -= piece.length;
       }
     }
     waiting.splice(0, taken);

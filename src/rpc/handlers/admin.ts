@@ -11,7 +11,7 @@ import {
 import type { Service } from '../../service/service.js';
 import type { Setting } from '../../service/topics/settings.js';
 import { type AdapterOptions, adaptUnary, type ServiceHandlers } from '../adapt.js';
-import { given } from '../fields.js';
+import { undefinedIfDefault } from '../fields.js';
 import { moveToWire } from './partition.js';
 
 /** Value of `before_offset` that selects the high watermark, as in Kafka's DeleteRecords. */
@@ -36,7 +36,10 @@ export function adminHandlers(service: Service, options: AdapterOptions): Handle
 function topicHandlers(service: Service, options: AdapterOptions): Pick<Handlers, TopicMethods> {
   return {
     createTopic: adaptUnary(async ({ topic, partitions, replicationFactor, config }, caller, call) => {
-      const counts = { partitions: given(partitions), replicationFactor: given(replicationFactor) };
+      const counts = {
+        partitions: undefinedIfDefault(partitions),
+        replicationFactor: undefinedIfDefault(replicationFactor),
+      };
       const request = { topic, ...counts, config, awaitsLeaders: true };
       return { topic: await service.createTopic(caller, request, call) };
     }, options),
@@ -47,7 +50,7 @@ function topicHandlers(service: Service, options: AdapterOptions): Pick<Handlers
     }, options),
 
     listTopics: adaptUnary(async ({ pageSize, pageToken }, caller, call) => {
-      const request = { pageSize: given(pageSize), pageToken };
+      const request = { pageSize: undefinedIfDefault(pageSize), pageToken };
       const { topics, nextPageToken } = await service.listTopics(caller, request, call);
       return { topics: [...topics], nextPageToken };
     }, options),

@@ -12,9 +12,9 @@ import type { ConsumeRequest as ServiceRequest } from '../../service/records/con
 import { invalid } from '../../service/call/fields.js';
 import type { Service } from '../../service/service.js';
 import type { Fetched } from '../../broker/partition/partition-host.js';
-import type { AnswerStream } from '../adapt-stream.js';
+import type { ResponseStream } from '../adapt-stream.js';
 import { batchesFor, decodeBatches } from '../convert-records.js';
-import { formatField, given } from '../fields.js';
+import { formatField, undefinedIfDefault } from '../fields.js';
 import { FETCH_RECORDS_MAX } from '../../base/limits.js';
 
 /** Maximum size of a response excluding its records, in bytes. */
@@ -24,7 +24,7 @@ const ENVELOPE_BYTES = 64;
 export async function serveConsume(
   service: Service,
   request: ConsumeRequest,
-  stream: AnswerStream<ConsumeResponse>,
+  stream: ResponseStream<ConsumeResponse>,
 ): Promise<void> {
   const responseOf =
     formatField(request.format) === FetchFormat.RECORD_BATCHES ? batches(request.anyCodec) : records;
@@ -56,7 +56,7 @@ export async function serveConsume(
       start: startOf(request),
       endOffset,
       untilEnd,
-      bytesMax: given(maxBytes),
+      bytesMax: undefinedIfDefault(maxBytes),
       allowFollower,
       sink,
     },

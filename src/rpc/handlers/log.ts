@@ -22,7 +22,7 @@ import { adaptBidi } from '../adapt-bidi.js';
 import { adaptServerStream } from '../adapt-stream.js';
 import { type AdapterOptions, adaptUnary, type ServiceHandlers } from '../adapt.js';
 import { batchesFor, decodeBatches, encodeRecords } from '../convert-records.js';
-import { acksField, formatField, given } from '../fields.js';
+import { acksField, formatField, undefinedIfDefault } from '../fields.js';
 import { serveConsume } from './consume.js';
 import { type ProduceCall, serveProduceStream } from './produce-stream.js';
 
@@ -58,20 +58,27 @@ export function logHandlers(service: Service, options: AdapterOptions): ServiceH
 
     fetch: adaptUnary(async (request, caller, call) => {
       const { topic, partition, topicId, offset, maxBytes, maxWaitMs: waitMs, allowFollower } = request;
-      const recordsMax = given(request.maxRecords);
+      const recordsMax = undefinedIfDefault(request.maxRecords);
       checkInt('max_records', recordsMax, 1, FETCH_RECORDS_MAX);
-      const isWhole = formatField(request.format) === FetchFormat.RECORD_BATCHES;
-      const wanted = { topic, partition, topicId, bytesMax: given(maxBytes), waitMs, allowFollower };
+      const returnsBatches = formatField(request.format) === FetchFormat.RECORD_BATCHES;
+      const fetchOptions = {
+        topic,
+        partition,
+        topicId,
+        bytesMax: undefinedIfDefault(maxBytes),
+        waitMs,
+        allowFollower,
+      };
       for (let from = offset; ;) {
-        const fetched = await service.fetch(caller, { ...wanted, offset: from }, call);
-        const response = isWhole
+        const fetched = await service.fetch(caller, { ...fetchOptions, offset: from }, call);
+        const response = returnsBatches
           ? batchesResponse(fetched, from, request.anyCodec, recordsMax ?? Infinity)
           : recordsResponse(fetched, from, recordsMax ?? FETCH_RECORDS_DEFAULT);
         const { records, recordBatches, nextOffset, highWatermark } = response;
-        const isBarren = records.length + recordBatches.length === 0 && nextOffset > from;
+        const isCompactedAway = records.length + recordBatches.length === 0 && nextOffset > from;
         // Clients interpret an empty response as the end of the partition, so continue past fully compacted
         // batches.
-        if (!isBarren || nextOffset >= highWatermark) return response;
+        if (!isCompactedAway || nextOffset >= highWatermark) return response;
         from = nextOffset;
       }
     }, options),

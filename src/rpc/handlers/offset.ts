@@ -6,10 +6,10 @@ import {
   type OffsetServiceServer,
 } from '../../../gen/bellwether/v1/offset_service.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
-import type { Share } from '../../service/groups/group-stream.js';
+import type { MemberAssignment } from '../../service/groups/group-stream.js';
 import type { Service } from '../../service/service.js';
-import { given } from '../fields.js';
-import { type AnswerStream, adaptServerStream } from '../adapt-stream.js';
+import { undefinedIfDefault } from '../fields.js';
+import { type ResponseStream, adaptServerStream } from '../adapt-stream.js';
 import { type AdapterOptions, adaptUnary, type ServiceHandlers } from '../adapt.js';
 
 export function offsetHandlers(
@@ -28,7 +28,7 @@ export function offsetHandlers(
     }, options),
 
     listGroups: adaptUnary(async ({ pageSize, pageToken }, caller, call) => {
-      const request = { pageSize: given(pageSize), pageToken };
+      const request = { pageSize: undefinedIfDefault(pageSize), pageToken };
       const { groups, nextPageToken } = await service.listGroups(caller, request, call);
       return { groups: groups.map((each) => ({ ...each, state: each.state ?? '' })), nextPageToken };
     }, options),
@@ -57,7 +57,7 @@ export function offsetHandlers(
 async function serveMembership(
   service: Service,
   { group, topics, memberId: known }: JoinGroupRequest,
-  stream: AnswerStream<JoinGroupResponse>,
+  stream: ResponseStream<JoinGroupResponse>,
 ): Promise<void> {
   let memberId = known;
   const send = (message: JoinGroupResponse): void => {
@@ -68,7 +68,7 @@ async function serveMembership(
       memberId = id;
       send({ memberId, partitions: [], rejoin: false });
     },
-    assigned: ({ generation, partitions }: Share) =>
+    assigned: ({ generation, partitions }: MemberAssignment) =>
       send({ memberId, generation, partitions: [...partitions], rejoin: false }),
     sentAway: () => send({ memberId, partitions: [], rejoin: true }),
     end: (error?: BellwetherError) => stream.close(error),

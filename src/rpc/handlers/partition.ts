@@ -9,9 +9,9 @@ import {
 import type { FailoverResult } from '../../broker/leadership/failover.js';
 import type { Service } from '../../service/service.js';
 import { type AdapterOptions, adaptUnary, type ServiceHandlers } from '../adapt.js';
-import { adaptServerStream, type AnswerStream } from '../adapt-stream.js';
+import { adaptServerStream, type ResponseStream } from '../adapt-stream.js';
 import { changeToWire, timelineToWire } from '../convert-leadership.js';
-import { given } from '../fields.js';
+import { undefinedIfDefault } from '../fields.js';
 
 /** Number of buffered response bytes at which a WatchLeadership stream pauses until the client catches up. */
 const WATCH_BUFFER_BYTES = 65_536;
@@ -35,7 +35,7 @@ export function partitionHandlers(
     watchLeadership: adaptServerStream((request, stream) => serveWatch(service, request, stream), options),
 
     listFailovers: adaptUnary(async ({ topic, partition, limit }, caller, call) => {
-      const request = { topic: given(topic), partition, limit: given(limit) };
+      const request = { topic: undefinedIfDefault(topic), partition, limit: undefinedIfDefault(limit) };
       const failovers = await service.listFailovers(caller, request, call);
       return { failovers: failovers.map(changeToWire) };
     }, options),
@@ -66,7 +66,7 @@ async function serveWatch(
     topics,
     afterSequence,
   }: { readonly topics: readonly string[]; readonly afterSequence?: number | undefined },
-  stream: AnswerStream<WatchLeadershipResponse>,
+  stream: ResponseStream<WatchLeadershipResponse>,
 ): Promise<void> {
   const send = (message: WatchLeadershipResponse): void => {
     stream.send(message, WatchLeadershipResponse.encode(message).finish().length);

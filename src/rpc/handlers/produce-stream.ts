@@ -10,7 +10,7 @@ import type { Service } from '../../service/service.js';
 import { toStatus } from '../../wire/status.js';
 import type { AdapterOptions } from '../adapt.js';
 import type { BidiStream } from '../adapt-bidi.js';
-import { acksField, given } from '../fields.js';
+import { acksField, undefinedIfDefault } from '../fields.js';
 
 /** Number of buffered response bytes at which the broker stops reading requests from a produce stream. */
 const PRODUCE_STREAM_BUFFER_BYTES = 65_536;
@@ -18,21 +18,21 @@ const PRODUCE_STREAM_BUFFER_BYTES = 65_536;
 export type ProduceCall = BidiStream<ProduceStreamRequest, ProduceStreamResponse>;
 
 /** Maximum encoded size of a successful response, in bytes. */
-const ANSWER_BYTES = 64;
+const RESPONSE_BYTES = 64;
 
 export async function serveProduceStream(
   service: Service,
   call: ProduceCall,
-  { told = (error) => error }: Pick<AdapterOptions, 'told'>,
+  { mapError = (error) => error }: Pick<AdapterOptions, 'mapError'>,
 ): Promise<void> {
   const client = {
     get isFull() {
       return call.bufferedBytes() >= PRODUCE_STREAM_BUFFER_BYTES;
     },
-    answer: (id: number, outcome: ProduceOutcome) => {
-      const response = responseOf(id, outcome instanceof BellwetherError ? told(outcome) : outcome);
+    respond: (id: number, outcome: ProduceOutcome) => {
+      const response = responseOf(id, outcome instanceof BellwetherError ? mapError(outcome) : outcome);
       const isSmall = response.error === undefined;
-      call.send(response, isSmall ? ANSWER_BYTES : ProduceStreamResponse.encode(response).finish().length);
+      call.send(response, isSmall ? RESPONSE_BYTES : ProduceStreamResponse.encode(response).finish().length);
     },
     pause: () => {
       call.pause();
@@ -50,19 +50,19 @@ export async function serveProduceStream(
     else stream.lost();
   });
   call.onSent(() => {
-    stream.pace();
+    stream.updateFlowControl();
   });
   call.onMessage((message) => {
     const { requestId: id, topic, partition, topicId, recordBatch: batch } = message;
-    const { acks, timeoutMs, refusal } = optionsOf(message);
-    stream.take({ id, request: { topic, partition, topicId, acks, batch }, timeoutMs }, refusal);
+    const { acks, timeoutMs, validationError } = optionsOf(message);
+    stream.enqueue({ id, request: { topic, partition, topicId, acks, batch }, timeoutMs }, validationError);
   });
 }
 
 interface WriteOptions {
   readonly acks: Acks;
   readonly timeoutMs: number;
-  readonly refusal?: BellwetherError;
+  readonly validationError?: BellwetherError;
 }
 
 /**
@@ -70,12 +70,12 @@ interface WriteOptions {
  * receives it in request order and the stream stays open.
  */
 function optionsOf(message: ProduceStreamRequest): WriteOptions {
-  const timeoutMs = given(message.timeoutMs) ?? LIMITS.defaultTimeoutMs;
+  const timeoutMs = undefinedIfDefault(message.timeoutMs) ?? LIMITS.defaultTimeoutMs;
   try {
     checkInt('timeout_ms', timeoutMs, 1, LIMITS.timeoutMsMax);
     return { acks: acksField(message.acks), timeoutMs };
   } catch (error) {
-    if (error instanceof BellwetherError) return { acks: 'all', timeoutMs: 1, refusal: error };
+    if (error instanceof BellwetherError) return { acks: 'all', timeoutMs: 1, validationError: error };
     throw error;
   }
 }

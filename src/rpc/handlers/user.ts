@@ -4,11 +4,11 @@ import type { Grant as WireGrant, UserServiceServer } from '../../../gen/bellwet
 import { type Grant, tokenId } from '../../cluster/users.js';
 import { invalid } from '../../service/call/fields.js';
 import type { Service } from '../../service/service.js';
-import { rightOf, WIRE_RIGHTS } from '../../wire/rights.js';
+import { permissionFromWire, WIRE_PERMISSIONS } from '../../wire/permissions.js';
 import { type AdapterOptions, adaptUnary, type ServiceHandlers } from '../adapt.js';
 
 function grantOf({ right, name }: WireGrant): Grant {
-  const known = rightOf(right);
+  const known = permissionFromWire(right);
   if (known === undefined) throw invalid('grants.right', 'must be a known permission', right);
   return { right: known, name };
 }
@@ -26,12 +26,12 @@ export function userHandlers(service: Service, options: AdapterOptions): Service
     }, options),
 
     listUsers: adaptUnary(async (request, caller, call) => {
-      const { users, areRightsHeld: rightsHold } = await service.listUsers(caller, request, call);
+      const { users, isAuthorizationEnabled: rightsHold } = await service.listUsers(caller, request, call);
       return {
         users: users.map(({ user, grants, tokens, bytesPerSecond }) => ({
           user,
           bytesPerSecond,
-          grants: grants.map(({ right, name }) => ({ right: WIRE_RIGHTS[right], name })),
+          grants: grants.map(({ right, name }) => ({ right: WIRE_PERMISSIONS[right], name })),
           tokens: tokens.map((token) => ({ id: tokenId(token), createdMs: token.createdMs })),
         })),
         rightsHold,

@@ -30,13 +30,13 @@ const APPEND_TAG = {
 } as const;
 const ENTRY_TAG = { TERM: 0x08, KIND: 0x10, PAYLOAD: 0x1a } as const;
 
-const NOTHING = new Uint8Array(0);
+const NO_BYTES = new Uint8Array(0);
 
 /**
  * Minimum size of a payload that is sent without copying. Copying a smaller payload is cheaper than writing a
  * separate buffer.
  */
-const PIECE_BYTES_MIN = 4_096;
+const ZERO_COPY_BYTES_MIN = 4_096;
 
 /** Encodes a request as a list of buffers. Large payloads are included by reference. */
 export function encodeAppendEntries(request: AppendEntriesRequest): Uint8Array[] {
@@ -45,7 +45,7 @@ export function encodeAppendEntries(request: AppendEntriesRequest): Uint8Array[]
   let size = others.length;
   for (const appendBytes of sizes) size += 1 + varintSize(appendBytes) + appendBytes;
   for (const { entries } of request.appends) {
-    for (const { payload } of entries) if (payload.length >= PIECE_BYTES_MIN) size -= payload.length;
+    for (const { payload } of entries) if (payload.length >= ZERO_COPY_BYTES_MIN) size -= payload.length;
   }
   const bytes = Buffer.allocUnsafe(size);
   bytes.set(others);
@@ -56,7 +56,7 @@ export function encodeAppendEntries(request: AppendEntriesRequest): Uint8Array[]
     at = writeAppendHead(bytes, at, append, sizes[i] ?? 0);
     for (const entry of append.entries) {
       at = writeEntryHead(bytes, at, entry);
-      if (entry.payload.length >= PIECE_BYTES_MIN) {
+      if (entry.payload.length >= ZERO_COPY_BYTES_MIN) {
         pieces.push(bytes.subarray(pieceStart, at), entry.payload);
         pieceStart = at;
       } else {
@@ -73,7 +73,7 @@ export function encodeAppendEntries(request: AppendEntriesRequest): Uint8Array[]
 
 /** Encodes all fields other than `appends`. Most messages have no such fields. */
 function encodeOthers({ sender, announcements, snapshots }: AppendEntriesRequest): Uint8Array {
-  if (sender === undefined && announcements.length === 0 && snapshots.length === 0) return NOTHING;
+  if (sender === undefined && announcements.length === 0 && snapshots.length === 0) return NO_BYTES;
   return AppendEntriesRequest.encode({ sender, appends: [], announcements, snapshots }).finish();
 }
 
@@ -129,10 +129,10 @@ export function decodeAppendEntries(bytes: Uint8Array): AppendEntriesRequest {
   const end = bytes.length;
   const appends: GroupAppend[] = [];
   while (reader.isBefore(end)) {
-    if (reader.number() === APPENDS_TAG) appends.push(readAppend(reader, reader.endOfPart(end)));
-    else reader.giveUp();
+    if (reader.number() === APPENDS_TAG) appends.push(readAppend(reader, reader.readFieldEnd(end)));
+    else reader.requestFallback();
   }
-  if (reader.hasGivenUp) return AppendEntriesRequest.decode(bytes);
+  if (reader.needsFallback) return AppendEntriesRequest.decode(bytes);
   return { sender: undefined, appends, announcements: [], snapshots: [] };
 }
 
@@ -149,27 +149,27 @@ function readAppend(reader: ProtoReader, end: number): GroupAppend {
   };
   while (reader.isBefore(end)) {
     const tag = reader.number();
-    if (tag === APPEND_TAG.ENTRIES) entries.push(readEntry(reader, reader.endOfPart(end)));
+    if (tag === APPEND_TAG.ENTRIES) entries.push(readEntry(reader, reader.readFieldEnd(end)));
     else if (tag === APPEND_TAG.GROUP_ID) append.groupId = reader.number();
     else if (tag === APPEND_TAG.TERM) append.term = reader.int32();
     else if (tag === APPEND_TAG.PREV_LOG_INDEX) append.prevLogIndex = reader.number();
     else if (tag === APPEND_TAG.PREV_LOG_TERM) append.prevLogTerm = reader.int32();
     else if (tag === APPEND_TAG.LEADER_COMMIT) append.leaderCommit = reader.number();
     else if (tag === APPEND_TAG.READ_ROUND) append.readRound = reader.number();
-    else reader.giveUp();
+    else reader.requestFallback();
   }
   reader.close(end);
   return append;
 }
 
 function readEntry(reader: ProtoReader, end: number): Entry {
-  const entry: Entry = { term: 0, kind: 0, payload: NOTHING };
+  const entry: Entry = { term: 0, kind: 0, payload: NO_BYTES };
   while (reader.isBefore(end)) {
     const tag = reader.number();
     if (tag === ENTRY_TAG.TERM) entry.term = reader.int32();
     else if (tag === ENTRY_TAG.KIND) entry.kind = reader.int32();
     else if (tag === ENTRY_TAG.PAYLOAD) entry.payload = reader.bytes(end);
-    else reader.giveUp();
+    else reader.requestFallback();
   }
   reader.close(end);
   return entry;

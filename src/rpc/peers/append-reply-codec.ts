@@ -81,10 +81,10 @@ export function decodeAppendReplies(bytes: Uint8Array): AppendEntriesResponse {
   const end = bytes.length;
   const replies: GroupAppendReply[] = [];
   while (reader.isBefore(end)) {
-    if (reader.number() === REPLIES_TAG) replies.push(readReply(reader, reader.endOfPart(end)));
-    else reader.giveUp();
+    if (reader.number() === REPLIES_TAG) replies.push(readReply(reader, reader.readFieldEnd(end)));
+    else reader.requestFallback();
   }
-  if (reader.hasGivenUp) return AppendEntriesResponse.decode(bytes);
+  if (reader.needsFallback) return AppendEntriesResponse.decode(bytes);
   return { replies, snapshotReplies: [], sender: undefined };
 }
 
@@ -109,7 +109,7 @@ function readReply(reader: ProtoReader, end: number): GroupAppendReply {
     else if (tag === TAG.HINT_INDEX) reply.hintIndex = reader.number();
     else if (tag === TAG.HINT_TERM) reply.hintTerm = reader.int32();
     else if (tag === TAG.READ_ROUND) reply.readRound = reader.number();
-    else reader.giveUp();
+    else reader.requestFallback();
   }
   reader.close(end);
   return reply;

@@ -93,7 +93,7 @@ export function appendFromWire(from: BrokerId, to: BrokerId, append: wire.GroupA
     index: indexField(prevLogIndex + 1 + i),
     term: termField(entry.term),
     // The kind is not validated here, because an entry kind from a newer release must not close the stream that all
-    // Raft groups share. The broker validates each entry (known-forms.ts).
+    // Raft groups share. The broker validates each entry (format-checks.ts).
     kind: entry.kind as EntryKind,
     payload: entry.payload,
   }));

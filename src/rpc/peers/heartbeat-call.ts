@@ -20,7 +20,7 @@ export class HeartbeatCall implements PeerCall<HeartbeatRequest, HeartbeatRespon
   readonly #newClient: () => RaftServiceClient;
   readonly #client: RaftServiceClient;
   /** Replacement client for unary calls, created when the heartbeat connection has run out of HTTP/2 stream IDs. */
-  #otherClient: RaftServiceClient | undefined;
+  #replacementClient: RaftServiceClient | undefined;
   readonly #call: ClientDuplexStream<HeartbeatRequest, HeartbeatResponse>;
 
   /**
@@ -38,7 +38,7 @@ export class HeartbeatCall implements PeerCall<HeartbeatRequest, HeartbeatRespon
 
   /** The gRPC client to use for unary calls. */
   get client(): RaftServiceClient {
-    return this.#otherClient ?? this.#client;
+    return this.#replacementClient ?? this.#client;
   }
 
   get bufferedBytes(): number {
@@ -49,10 +49,10 @@ export class HeartbeatCall implements PeerCall<HeartbeatRequest, HeartbeatRespon
    * Moves unary calls from the `exhausted` client to a new connection. The heartbeat stream stays on its current
    * connection.
    */
-  renewClient(spent: RaftServiceClient): void {
-    if (this.client !== spent) return;
-    this.#otherClient?.close();
-    this.#otherClient = this.#newClient();
+  renewClient(exhausted: RaftServiceClient): void {
+    if (this.client !== exhausted) return;
+    this.#replacementClient?.close();
+    this.#replacementClient = this.#newClient();
   }
 
   onMessage(listener: (message: HeartbeatResponse) => void): void {
@@ -72,6 +72,6 @@ export class HeartbeatCall implements PeerCall<HeartbeatRequest, HeartbeatRespon
   close(): void {
     this.#call.cancel();
     this.#client.close();
-    this.#otherClient?.close();
+    this.#replacementClient?.close();
   }
 }

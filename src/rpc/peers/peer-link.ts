@@ -53,15 +53,15 @@ export class PeerLink {
     this.#peer = peer;
     this.#events = events;
     this.#addresses = addresses;
-    const onRefused = (error: BellwetherError): void => {
+    const onRejected = (error: BellwetherError): void => {
       // TLS errors are expected during a migration to TLS. The peer is retried with plaintext.
-      const isAwaited = tls?.allowsPlaintext === true;
-      if (!isAwaited && TLS_PROBLEM.test(error.message)) this.#warn(error, onWarning);
+      const isMigrating = tls?.allowsPlaintext === true;
+      if (!isMigrating && TLS_PROBLEM.test(error.message)) this.#warn(error, onWarning);
       if (error.reason !== 'CLUSTER_MISMATCH') return;
       // A different broker may now use one of the peer's old addresses. Its error does not mean that the peer
       // rejected this broker.
       const isAnotherBroker = error.metadata['meant'] !== undefined && this.#addresses.length > 1;
-      if (!isAnotherBroker) events.refusedByPeer(peer, error);
+      if (!isAnotherBroker) events.rejectedByPeer(peer, error);
     };
     this.#data = new PeerStream({
       addresses,
@@ -78,7 +78,7 @@ export class PeerLink {
         events.dataStreamOpened(peer);
       },
       onMessage: (response) => {
-        this.#takeReplies(response);
+        this.#handleReplies(response);
       },
       onClosed: () => {
         events.dataStreamClosed(peer);
@@ -94,7 +94,7 @@ export class PeerLink {
         events.heartbeatStreamOpened(peer);
       },
       onRenewing: () => {
-        events.heartbeatStreamRenewing(peer);
+        events.heartbeatStreamReconnecting(peer);
       },
       onMessage: ({ confirmedSequence }) => {
         events.heartbeatConfirmed(peer, confirmedSequence);
@@ -102,7 +102,7 @@ export class PeerLink {
       onClosed: () => {
         events.heartbeatStreamClosed(peer);
       },
-      onRefused,
+      onRejected,
     });
   }
 
@@ -129,9 +129,9 @@ export class PeerLink {
   }
 
   /** Reconnects immediately, skipping any backoff. Called when a message from the peer shows that it is alive. */
-  kick(): void {
-    this.#data.kick();
-    this.#heartbeats.kick();
+  reconnectNow(): void {
+    this.#data.reconnectNow();
+    this.#heartbeats.reconnectNow();
   }
 
   close(): void {
@@ -152,8 +152,8 @@ export class PeerLink {
   }
 
   /** Replaces a unary call client whose connection has run out of HTTP/2 stream IDs. */
-  renewClient(spent: RaftServiceClient): void {
-    this.#heartbeats.call?.renewClient(spent);
+  renewClient(exhausted: RaftServiceClient): void {
+    this.#heartbeats.call?.renewClient(exhausted);
   }
 
   /**
@@ -168,17 +168,17 @@ export class PeerLink {
   }
 
   /** Logs a connection failure. The warning is rate-limited because the link reconnects continuously. */
-  #warn({ message }: BellwetherError, tell: (text: string) => void = () => undefined): void {
+  #warn({ message }: BellwetherError, warn: (text: string) => void = () => undefined): void {
     if (performance.now() < this.#warnedMs + LIMITS.waitLogMs) return;
     this.#warnedMs = performance.now();
-    tell(`cannot connect to broker ${this.#peer}: ${message.trim()}`);
+    warn(`cannot connect to broker ${this.#peer}: ${message.trim()}`);
   }
 
   get #sender(): AppendEntriesRequest['sender'] {
     return senderOf(this.#events.identity, this.#peer);
   }
 
-  #takeReplies(response: AppendEntriesResponse): void {
+  #handleReplies(response: AppendEntriesResponse): void {
     const self = this.#events.identity.broker;
     this.#events.appendRepliesReceived(this.#peer, repliesFromWire(this.#peer, self, response));
   }

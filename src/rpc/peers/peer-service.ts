@@ -18,13 +18,13 @@ import type { InGroup, PeerEvents } from '../../broker/base/peer-port.js';
 import { LIMITS } from '../../broker/base/limits.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { ReplicationReply } from '../../raft/messages.js';
-import { asGroupId, asTerm, type BrokerId } from '../../raft/types.js';
+import { asRaftGroupId, asTerm, type BrokerId } from '../../raft/types.js';
 import { brokerProblem } from '../../security/identity.js';
 import { adaptBidi, type BidiOptions, type BidiStream } from '../adapt-bidi.js';
 import {
   type AdapterOptions,
   adaptUnary,
-  type OnDefect,
+  type OnInternalError,
   type ServiceHandlers,
   toClientError,
 } from '../adapt.js';
@@ -83,9 +83,9 @@ interface PeerCaller {
 
 export interface PeerServiceOptions {
   readonly events: PeerEvents;
-  readonly onDefect: OnDefect;
+  readonly onInternalError: OnInternalError;
   /** Called when a peer is admitted, so that a disconnected link to that peer can reconnect immediately. */
-  readonly onHeard: (peer: BrokerId) => void;
+  readonly onPeerContact: (peer: BrokerId) => void;
   /** Returns the known host names of the cluster's brokers. */
   readonly hosts: () => Iterable<string>;
 }
@@ -102,9 +102,9 @@ export class PeerService {
   }
 
   get handlers(): ServiceHandlers<RaftServiceServer> {
-    const { events, onDefect } = this.#options;
-    const unary: AdapterOptions = { onDefect };
-    const bidi: BidiOptions = { onDefect, sendBufferBytesMax: LIMITS.peerBufferBytesMax };
+    const { events, onInternalError } = this.#options;
+    const unary: AdapterOptions = { onInternalError };
+    const bidi: BidiOptions = { onInternalError, sendBufferBytesMax: LIMITS.peerBufferBytesMax };
     const self = events.identity.broker;
     return {
       requestVote: adaptUnary(async ({ sender, votes }, caller) => {
@@ -126,27 +126,27 @@ export class PeerService {
       }, unary),
       transferLeadership: adaptUnary(({ sender, groupId, term, target, maxBlockMs }, caller) => {
         this.#admit(sender, caller);
-        events.transferRequested({ group: asGroupId(groupId), term: asTerm(term), target, maxBlockMs });
+        events.transferRequested({ group: asRaftGroupId(groupId), term: asTerm(term), target, maxBlockMs });
         return Promise.resolve({});
       }, unary),
       submit: adaptUnary(async ({ sender, groupId, kind, payload }, caller, { timeoutMs }) => {
         this.#admit(sender, caller);
-        const request = { group: asGroupId(groupId), kind: entryKindOf(kind), payload };
+        const request = { group: asRaftGroupId(groupId), kind: entryKindOf(kind), payload };
         return events.submitRequested(request, timeoutMs);
       }, unary),
       readEntries: adaptUnary(async ({ sender, groupId, fromIndex }, caller) => {
         this.#admit(sender, caller);
-        const entries = await events.entriesRequested(asGroupId(groupId), indexField(fromIndex));
+        const entries = await events.entriesRequested(asRaftGroupId(groupId), indexField(fromIndex));
         return { entries: [...entries] };
       }, unary),
       readCleaning: adaptUnary(({ sender, groupId }, caller) => {
         this.#admit(sender, caller);
-        const { cleanedIndex, members } = events.cleaningRequested(asGroupId(groupId));
+        const { cleanedIndex, members } = events.cleaningRequested(asRaftGroupId(groupId));
         return Promise.resolve({ cleanedIndex, members: [...members] });
       }, unary),
       readOffsets: adaptUnary(async ({ sender, consumerGroup, groupIds }, caller, { timeoutMs }) => {
         this.#admit(sender, caller);
-        const groups = groupIds.map(asGroupId);
+        const groups = groupIds.map(asRaftGroupId);
         const offsets = await events.offsetsRequested(consumerGroup, groups, timeoutMs);
         return {
           offsets: groupIds.map((groupId, i) => ({
@@ -168,7 +168,7 @@ export class PeerService {
    * have been verified.
    */
   serveDirect(socket: Socket): void {
-    const stream = acceptAppends(socket, (error) => toClientError(error, this.#options.onDefect));
+    const stream = acceptAppends(socket, (error) => toClientError(error, this.#options.onInternalError));
     this.#serveAppends(
       stream,
       socket instanceof TLSSocket ? { certificate: socket.getPeerCertificate() } : {},
@@ -197,13 +197,13 @@ export class PeerService {
   }
 
   #admit(sender: Sender | undefined, { certificate }: PeerCaller): BrokerId {
-    const { events, onHeard, hosts } = this.#options;
+    const { events, onPeerContact, hosts } = this.#options;
     const claimed = sender?.brokerId ?? '';
     const problem = certificate && brokerProblem(certificate, claimed, hosts());
-    if (problem !== undefined) throw notTaken(claimed, problem);
+    if (problem !== undefined) throw certificateRejected(claimed, problem);
     const peer = identityOf(sender, events.identity.broker);
     events.admit(peer);
-    onHeard(peer.broker);
+    onPeerContact(peer.broker);
     return peer.broker;
   }
 
@@ -253,7 +253,7 @@ export class PeerService {
         this.#streams.set(stream, from);
       }
       const introduction = first ? senderOf(events.identity, from) : undefined;
-      const confirmedSequence = events.reaches(from) ? sequence : 0;
+      const confirmedSequence = events.isConnectedTo(from) ? sequence : 0;
       stream.send({ sender: introduction, confirmedSequence }, SMALL_MESSAGE_BYTES);
     });
   }
@@ -268,7 +268,7 @@ export class PeerService {
   }
 }
 
-function notTaken(broker: BrokerId, problem: string): BellwetherError {
+function certificateRejected(broker: BrokerId, problem: string): BellwetherError {
   const text = `cannot authenticate the caller as broker ${broker}: ${problem}`;
   return new BellwetherError('CERTIFICATE_REFUSED', text, { metadata: { broker } });
 }

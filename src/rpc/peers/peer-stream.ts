@@ -21,17 +21,17 @@ import { probe } from '../../wire/tcp-probe.js';
  * Timeout of the TCP probe that follows a stream failure. A peer that does not accept the connection in this time
  * is considered down.
  */
-const PROBE_MS = 10;
+const PROBE_TIMEOUT_MS = 10;
 /**
  * Minimum interval between grace periods. A stream that fails more often than this is unusable and is reported as
  * lost immediately.
  */
-const GRACE_SPACING_MS = 1_000;
+const GRACE_INTERVAL_MS_MIN = 1_000;
 /**
  * Delay before reconnecting after a stream is lost. The peer is probably down, and the resulting leader elections
  * take priority. A peer that restarts contacts this broker, which then reconnects immediately.
  */
-const LOST_MS = 100;
+const REDIAL_AFTER_LOSS_MS = 100;
 /** Initial and maximum reconnect backoff after a failed connection attempt. */
 const REDIAL_MS_MIN = 20;
 const REDIAL_MS_MAX = 500;
@@ -85,13 +85,13 @@ export interface PeerStreamOptions<Req, Res, Call> {
    */
   readonly onClosed: (error: BellwetherError | undefined) => void;
   /** Called when a connection attempt fails before the stream is open. */
-  readonly onRefused?: (error: BellwetherError) => void;
+  readonly onRejected?: (error: BellwetherError) => void;
 }
 
 type Phase = 'idle' | 'dialling' | 'open' | 'probing' | 'waiting' | 'closed';
 
 /** State of a failed stream during the grace period in which it may reconnect. */
-interface Doubt {
+interface GracePeriod {
   readonly error: BellwetherError | undefined;
   readonly grace: NodeJS.Timeout;
 }
@@ -106,10 +106,10 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
   #redialMs = REDIAL_MS_MIN;
   #dialTimeoutMs = DIAL_TIMEOUT_MS_MIN;
   #timer: NodeJS.Timeout | undefined;
-  #doubt: Doubt | undefined;
+  #gracePeriod: GracePeriod | undefined;
   /** Start time of the most recent grace period. */
-  #graceMs = -Infinity;
-  #endProbe = (): void => undefined;
+  #graceStartMs = -Infinity;
+  #cancelProbe = (): void => undefined;
 
   constructor(options: PeerStreamOptions<Req, Res, Call>) {
     this.#options = options;
@@ -133,7 +133,7 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
   }
 
   /** Resets the backoff and reconnects immediately. Called when a message from the peer shows that it is alive. */
-  kick(): void {
+  reconnectNow(): void {
     this.#redialMs = REDIAL_MS_MIN;
     if (this.#phase === 'waiting' || this.#phase === 'probing') this.#dial();
   }
@@ -141,14 +141,14 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
   close(): void {
     this.#phase = 'closed';
     clearTimeout(this.#timer);
-    clearTimeout(this.#doubt?.grace);
-    this.#endProbe();
+    clearTimeout(this.#gracePeriod?.grace);
+    this.#cancelProbe();
     this.#call?.close();
   }
 
   #dial(): void {
     clearTimeout(this.#timer);
-    this.#endProbe();
+    this.#cancelProbe();
     const { dial, hello, tls } = this.#options;
     this.#phase = 'dialling';
     // During a migration to TLS, passes over the address list alternate between TLS and plaintext.
@@ -160,11 +160,11 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
       this.#dialTimeoutMs = Math.min(DIAL_TIMEOUT_MS_MAX, 2 * this.#dialTimeoutMs);
       call.close();
     }, this.#dialTimeoutMs).unref();
-    const end = (error?: BellwetherError, madeNoSense = false): void => {
+    const end = (error?: BellwetherError, isProtocolError = false): void => {
       if (this.#call !== call) return;
       this.#call = undefined;
       call.close();
-      this.#broke(error, madeNoSense);
+      this.#handleFailure(error, isProtocolError);
     };
     call.onMessage((message) => {
       if (this.#call !== call) return;
@@ -183,31 +183,32 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
 
   #opened(first: Res): void {
     clearTimeout(this.#timer);
-    clearTimeout(this.#doubt?.grace);
-    this.#doubt = undefined;
+    clearTimeout(this.#gracePeriod?.grace);
+    this.#gracePeriod = undefined;
     this.#phase = 'open';
     this.#redialMs = REDIAL_MS_MIN;
     this.#dialTimeoutMs = DIAL_TIMEOUT_MS_MIN;
     this.#options.onOpened(first);
   }
 
-  #broke(error: BellwetherError | undefined, madeNoSense: boolean): void {
+  #handleFailure(error: BellwetherError | undefined, isProtocolError: boolean): void {
     if (this.#phase === 'closed') return;
     const wasOpen = this.#phase === 'open';
     clearTimeout(this.#timer);
     this.#phase = 'waiting';
     if (wasOpen) {
-      const mayStandAgain = !madeNoSense && performance.now() >= this.#graceMs + GRACE_SPACING_MS;
-      if (mayStandAgain) this.#probe(error);
-      else this.#tellLost(error);
+      const mayReconnect =
+        !isProtocolError && performance.now() >= this.#graceStartMs + GRACE_INTERVAL_MS_MIN;
+      if (mayReconnect) this.#probe(error);
+      else this.#reportLost(error);
       return;
     }
-    if (this.#doubt === undefined) {
-      this.#after(this.#redialMs);
+    if (this.#gracePeriod === undefined) {
+      this.#scheduleDial(this.#redialMs);
       this.#redialMs = Math.min(REDIAL_MS_MAX, this.#redialMs * REDIAL_FACTOR);
-    } else this.#lost();
+    } else this.#endGracePeriod();
     this.#candidate += 1;
-    if (error !== undefined) this.#options.onRefused?.(error);
+    if (error !== undefined) this.#options.onRejected?.(error);
   }
 
   /**
@@ -216,13 +217,13 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
    */
   #probe(error: BellwetherError | undefined): void {
     this.#phase = 'probing';
-    this.#graceMs = performance.now();
+    this.#graceStartMs = performance.now();
     const grace = setTimeout(() => {
-      this.#lost();
+      this.#endGracePeriod();
     }, LIMITS.streamGraceMs).unref();
-    this.#doubt = { error, grace };
-    this.#endProbe = probe(this.#address, PROBE_MS, (result) => {
-      if (result !== 'answered') this.#lost();
+    this.#gracePeriod = { error, grace };
+    this.#cancelProbe = probe(this.#address, PROBE_TIMEOUT_MS, (result) => {
+      if (result !== 'answered') this.#endGracePeriod();
       else {
         this.#options.onRenewing?.();
         this.#dial();
@@ -234,19 +235,19 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
    * Ends the grace period and reports the stream as lost, at most once. A connection attempt in progress may still
    * succeed.
    */
-  #lost(): void {
-    const doubt = this.#doubt;
-    if (doubt === undefined) return;
-    clearTimeout(doubt.grace);
-    this.#endProbe();
-    this.#doubt = undefined;
-    this.#tellLost(doubt.error);
+  #endGracePeriod(): void {
+    const gracePeriod = this.#gracePeriod;
+    if (gracePeriod === undefined) return;
+    clearTimeout(gracePeriod.grace);
+    this.#cancelProbe();
+    this.#gracePeriod = undefined;
+    this.#reportLost(gracePeriod.error);
   }
 
-  #tellLost(error: BellwetherError | undefined): void {
+  #reportLost(error: BellwetherError | undefined): void {
     if (this.#phase !== 'dialling') {
       this.#phase = 'waiting';
-      this.#after(LOST_MS);
+      this.#scheduleDial(REDIAL_AFTER_LOSS_MS);
     }
     this.#options.onClosed(error);
   }
@@ -258,7 +259,7 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
   }
 
   /** Schedules a connection attempt after `ms` milliseconds, with 20% jitter. */
-  #after(ms: number): void {
+  #scheduleDial(ms: number): void {
     this.#timer = setTimeout(
       () => {
         this.#dial();

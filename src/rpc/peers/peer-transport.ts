@@ -16,7 +16,7 @@ import type {
   LeaderAnnouncement,
   PeerEvents,
   PeerTransport,
-  ReplicaCleaning,
+  CleanerProgress,
   SubmitRequest,
   SubmitResult,
   TransferRequest,
@@ -36,11 +36,11 @@ import {
   asTerm,
   type BrokerId,
   type Entry,
-  type GroupId,
+  type RaftGroupId,
   type LogIndex,
 } from '../../raft/types.js';
 import { asOffset } from '../../records/offset.js';
-import { isConnectionSpent } from '../../wire/status-classification.js';
+import { isConnectionExhausted } from '../../wire/status-classification.js';
 import { fromServiceError } from '../../wire/status.js';
 import {
   entryKindOf,
@@ -114,15 +114,15 @@ export class GrpcPeerTransport implements PeerTransport {
   }
 
   /** Restores a link that `sever` has cut. */
-  mend(peer: BrokerId): void {
+  restore(peer: BrokerId): void {
     const addresses = this.#severed.get(peer);
     this.#severed.delete(peer);
     if (addresses !== undefined) this.connect(peer, addresses);
   }
 
   /** Reconnects immediately to a disconnected peer that has just contacted this broker. */
-  heard(peer: BrokerId): void {
-    this.#links.get(peer)?.kick();
+  reconnectNow(peer: BrokerId): void {
+    this.#links.get(peer)?.reconnectNow();
   }
 
   /** Returns the number of bytes queued for sending to a peer. */
@@ -197,7 +197,7 @@ export class GrpcPeerTransport implements PeerTransport {
 
   async readEntries(
     to: BrokerId,
-    group: GroupId,
+    group: RaftGroupId,
     from: LogIndex,
     timeoutMs: number,
   ): Promise<readonly Entry[]> {
@@ -215,7 +215,7 @@ export class GrpcPeerTransport implements PeerTransport {
     }));
   }
 
-  async readCleaning(to: BrokerId, group: GroupId, timeoutMs: number): Promise<ReplicaCleaning> {
+  async readCleaning(to: BrokerId, group: RaftGroupId, timeoutMs: number): Promise<CleanerProgress> {
     const { cleanedIndex, members } = await this.#call<ReadCleaningResponse>(
       to,
       timeoutMs,
@@ -228,7 +228,7 @@ export class GrpcPeerTransport implements PeerTransport {
   async readOffsets(
     to: BrokerId,
     consumerGroup: string,
-    groups: readonly GroupId[],
+    groups: readonly RaftGroupId[],
     timeoutMs: number,
   ): Promise<readonly (ConsumerGroupOffset | undefined)[]> {
     const { offsets } = await this.#call<ReadOffsetsResponse>(
@@ -252,7 +252,7 @@ export class GrpcPeerTransport implements PeerTransport {
     try {
       return await this.#callOn(link, client, to, timeoutMs, call);
     } catch (error) {
-      if (!isConnectionSpent(fromServiceError(error))) throw error;
+      if (!isConnectionExhausted(fromServiceError(error))) throw error;
       link.renewClient(client);
       return this.#callOn(link, link.client, to, timeoutMs, call);
     }
@@ -273,14 +273,14 @@ export class GrpcPeerTransport implements PeerTransport {
         if (error !== null) reject(fromServiceError(error));
         // Discard the response if the peer was disconnected during the call, because it may come from a replaced
         // incarnation (I21).
-        else if (this.#links.get(to) !== link) reject(lost(to));
+        else if (this.#links.get(to) !== link) reject(disconnectedError(to));
         else resolve(response);
       });
     });
   }
 }
 
-function lost(peer: BrokerId): BellwetherError {
+function disconnectedError(peer: BrokerId): BellwetherError {
   return new BellwetherError('CONNECTION_LOST', `broker ${peer} was disconnected`, {
     metadata: { broker: peer },
   });

@@ -1,16 +1,16 @@
 /** In-memory state about the users of one broker: quota usage, the access denial log and user change listeners. */
 
 import { Quotas } from './quotas.js';
-import { type RefusalContext, RefusalLog } from './refusal-log.js';
+import { type AccessDenialContext, AccessDenialLog } from './access-denial-log.js';
 import { UserChanges } from './user-changes.js';
 
 export class Callers {
   readonly changes = new UserChanges();
-  readonly refusals: RefusalLog;
+  readonly denials: AccessDenialLog;
   readonly quotas: Quotas;
 
-  constructor({ clock, ...parts }: RefusalContext) {
-    this.refusals = new RefusalLog({ clock, ...parts });
+  constructor({ clock, ...parts }: AccessDenialContext) {
+    this.denials = new AccessDenialLog({ clock, ...parts });
     this.quotas = new Quotas(clock);
   }
 }

@@ -8,7 +8,8 @@ import { HeldWrites } from './held-writes.js';
 import { ProducerIds } from './producer-ids.js';
 import { RecordChecks } from './record-checks.js';
 
-type AdmissionBroker = Submitter & Pick<Broker, 'decompress' | 'group' | 'log' | 'metrics' | 'onMetadata'>;
+type AdmissionBroker = Submitter &
+  Pick<Broker, 'decompress' | 'raftGroup' | 'log' | 'metrics' | 'onMetadata'>;
 
 export class ClientState {
   readonly streams: ClientStreams;
@@ -21,7 +22,7 @@ export class ClientState {
     const { id: self, clock, table, log, metrics } = broker;
     this.streams = new ClientStreams(clock);
     this.callers = new Callers({ clock, log, metrics });
-    this.heldWrites = new HeldWrites({ self, table, groupOf: (id) => broker.group(id) });
+    this.heldWrites = new HeldWrites({ self, table, groupOf: (id) => broker.raftGroup(id) });
     this.recordChecks = new RecordChecks(clock, broker.decompress);
     this.producerIds = new ProducerIds(broker);
     broker.onMetadata(this.callers.changes);

@@ -5,12 +5,12 @@
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Clock } from '../../broker/base/clock.js';
-import { ConsumeRoom } from './consume-room.js';
-import { FetchRoom } from './fetch-room.js';
-import { LongAnswers } from './long-answers.js';
+import { ConsumeMemoryBudget } from './consume-memory-budget.js';
+import { FetchMemoryBudget } from './fetch-memory-budget.js';
+import { LargeResponseQueue } from './large-response-queue.js';
 
 /** Maximum bytes of record batches in in-flight produce requests on one broker. Further requests are rejected. */
-export const UNANSWERED_BYTES_MAX = 134_217_728;
+export const IN_FLIGHT_BYTES_MAX = 134_217_728;
 /** Maximum number of open produce streams on one broker. */
 const PRODUCE_STREAMS_MAX = 1_000;
 /** Maximum number of open consume streams on one broker. */
@@ -26,13 +26,13 @@ export interface ClientStream {
 
 /** The open streams of one kind, produce or consume. */
 export class OpenStreams {
-  readonly #what: string;
+  readonly #kind: string;
   readonly #max: number;
   readonly #open = new Set<ClientStream>();
-  #over: BellwetherError | undefined;
+  #closeError: BellwetherError | undefined;
 
   constructor(what: string, max: number) {
-    this.#what = what;
+    this.#kind = what;
     this.#max = max;
   }
 
@@ -46,8 +46,8 @@ export class OpenStreams {
    * @throws BellwetherError TOO_MANY_STREAMS, or the error that was passed to `stop` or `fail`.
    */
   add(stream: ClientStream): () => void {
-    if (this.#over !== undefined) throw this.#over;
-    if (this.#open.size >= this.#max) throw tooManyStreams(this.#what, this.#max);
+    if (this.#closeError !== undefined) throw this.#closeError;
+    if (this.#open.size >= this.#max) throw tooManyStreams(this.#kind, this.#max);
     this.#open.add(stream);
     return () => {
       this.#open.delete(stream);
@@ -55,12 +55,12 @@ export class OpenStreams {
   }
 
   stop(error: BellwetherError): void {
-    this.#over ??= error;
+    this.#closeError ??= error;
     for (const stream of [...this.#open]) stream.stop(error);
   }
 
   fail(error: BellwetherError): void {
-    this.#over ??= error;
+    this.#closeError ??= error;
     for (const stream of [...this.#open]) stream.fail(error);
   }
 }
@@ -68,16 +68,16 @@ export class OpenStreams {
 export class ClientStreams {
   readonly produce = new OpenStreams('produce', PRODUCE_STREAMS_MAX);
   readonly consume = new OpenStreams('consume', CONSUME_STREAMS_MAX);
-  readonly consumeRoom: ConsumeRoom;
-  readonly fetchRoom: FetchRoom;
-  readonly longAnswers: LongAnswers;
+  readonly consumeBudget: ConsumeMemoryBudget;
+  readonly fetchBudget: FetchMemoryBudget;
+  readonly largeResponses: LargeResponseQueue;
   /** Bytes of record batches in produce requests, streaming or unary, that are awaiting a response. */
-  unansweredBytes = 0;
+  inFlightBytes = 0;
 
   constructor(clock: Clock) {
-    this.consumeRoom = new ConsumeRoom(clock);
-    this.fetchRoom = new FetchRoom(clock);
-    this.longAnswers = new LongAnswers(clock);
+    this.consumeBudget = new ConsumeMemoryBudget(clock);
+    this.fetchBudget = new FetchMemoryBudget(clock);
+    this.largeResponses = new LargeResponseQueue(clock);
   }
 
   /** Closes all streams gracefully and rejects new ones. Called when the broker shuts down. */
@@ -98,14 +98,14 @@ export class ClientStreams {
    * @throws BellwetherError UNANSWERED_BYTES_EXCEEDED if the limit would be exceeded. A request is always admitted
    * if no other is in flight.
    */
-  async whileHeld<T>(bytes: number, work: () => Promise<T>): Promise<T> {
-    const total = this.unansweredBytes + bytes;
-    if (this.unansweredBytes > 0 && total > UNANSWERED_BYTES_MAX) throw tooManyBytes(total);
-    this.unansweredBytes = total;
+  async withInFlightBytes<T>(bytes: number, work: () => Promise<T>): Promise<T> {
+    const total = this.inFlightBytes + bytes;
+    if (this.inFlightBytes > 0 && total > IN_FLIGHT_BYTES_MAX) throw tooManyBytes(total);
+    this.inFlightBytes = total;
     try {
       return await work();
     } finally {
-      this.unansweredBytes -= bytes;
+      this.inFlightBytes -= bytes;
     }
   }
 }
@@ -121,7 +121,7 @@ function tooManyStreams(what: string, max: number): BellwetherError {
 }
 
 function tooManyBytes(bytes: number): BellwetherError {
-  const max = UNANSWERED_BYTES_MAX;
+  const max = IN_FLIGHT_BYTES_MAX;
   return new BellwetherError(
     'UNANSWERED_BYTES_EXCEEDED',
     `in-flight produce requests would total ${String(bytes)} bytes, which exceeds this broker's limit of ${String(max)} bytes`,

@@ -4,19 +4,19 @@
  * as the new leader is known, or accepted if this broker is the leader.
  */
 
-import type { BrokerId, GroupId } from '../../raft/types.js';
+import type { BrokerId, RaftGroupId } from '../../raft/types.js';
 import type { RaftGroup } from '../../broker/multiraft/raft-group.js';
 import type { LeaderTable } from '../../broker/base/leader-table.js';
 
 /** Maximum time that a produce request waits for a leader change to complete. */
-const HELD_MS_MAX = 300;
+const DELAY_MS_MAX = 300;
 /** Maximum bytes of delayed produce requests across all partitions. Further requests are rejected immediately. */
-const HELD_BYTES_MAX = 67_108_864;
+const DELAYED_BYTES_MAX = 67_108_864;
 
 export interface HeldWritesContext {
   readonly self: BrokerId;
   readonly table: LeaderTable;
-  groupOf(id: GroupId): RaftGroup | undefined;
+  groupOf(id: RaftGroupId): RaftGroup | undefined;
 }
 
 export class HeldWrites {
@@ -32,16 +32,16 @@ export class HeldWrites {
    * that accepts writes, or after at most `DELAY_MS_MAX`. Returns undefined if no delay is needed or
    * `DELAYED_BYTES_MAX` would be exceeded.
    */
-  hold(id: GroupId, bytes: number, timeoutMs: number): Promise<void> | undefined {
+  hold(id: RaftGroupId, bytes: number, timeoutMs: number): Promise<void> | undefined {
     const { self, table } = this.#context;
     const group = this.#context.groupOf(id);
-    if (group === undefined || !this.#isOnItsWay(group)) return undefined;
-    if (this.#bytes + bytes > HELD_BYTES_MAX) return undefined;
+    if (group === undefined || !this.#isLeaderChanging(group)) return undefined;
+    if (this.#bytes + bytes > DELAYED_BYTES_MAX) return undefined;
     this.#bytes += bytes;
     const arrived = table.waitFor(
       id,
-      Math.min(timeoutMs, HELD_MS_MAX),
-      ({ leader }) => leader !== self || takesWrites(group),
+      Math.min(timeoutMs, DELAY_MS_MAX),
+      ({ leader }) => leader !== self || acceptsWrites(group),
     );
     return arrived.then(() => {
       this.#bytes -= bytes;
@@ -52,17 +52,17 @@ export class HeldWrites {
    * Returns whether a leadership transfer or an election is in progress. An election counts only if a quorum is
    * reachable; otherwise it may never finish, and the client should try another broker.
    */
-  #isOnItsWay(group: RaftGroup): boolean {
+  #isLeaderChanging(group: RaftGroup): boolean {
     const { self, table } = this.#context;
     const { raft, id } = group;
-    if (raft.role === 'leader') return raft.isHandingOver;
+    if (raft.role === 'leader') return raft.isTransferBlockingWrites;
     const known = table.leaderOf(id);
     if (known !== undefined && known.leader !== self) return false;
-    const heard = raft.voters.filter((voter) => voter === self || raft.isAlive(voter));
-    return heard.length * 2 > raft.voters.length;
+    const reachable = raft.voters.filter((voter) => voter === self || raft.isAlive(voter));
+    return reachable.length * 2 > raft.voters.length;
   }
 }
 
-function takesWrites({ raft }: RaftGroup): boolean {
-  return raft.role === 'leader' && !raft.isHandingOver;
+function acceptsWrites({ raft }: RaftGroup): boolean {
+  return raft.role === 'leader' && !raft.isTransferBlockingWrites;
 }

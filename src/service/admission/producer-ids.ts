@@ -10,7 +10,7 @@ import { invariant } from '../../base/invariant.js';
 import { appendCommand, type Submitter } from '../../broker/metadata/submit.js';
 
 /** Number of producer IDs that a broker requests from the controller at a time. */
-const PRODUCER_ID_BLOCK = 1_000;
+const PRODUCER_ID_BLOCK_SIZE = 1_000;
 
 /** A producer ID and its initial epoch. */
 export interface ProducerIdentity {
@@ -34,14 +34,14 @@ export class ProducerIds {
    *
    * @throws BellwetherError NO_LEADER if there is no controller, COMMIT_TIMEOUT.
    */
-  async take(timeoutMs: number): Promise<ProducerIdentity> {
+  async allocate(timeoutMs: number): Promise<ProducerIdentity> {
     const { clock } = this.#broker;
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     while (this.#next === this.#end) {
       const leftMs = deadlineMs - clock.monotonicMs();
       if (leftMs <= 0)
         throw new BellwetherError('COMMIT_TIMEOUT', 'timed out while allocating a producer ID');
-      this.#refill ??= this.#takeBlock(leftMs).finally(() => (this.#refill = undefined));
+      this.#refill ??= this.#allocateBlock(leftMs).finally(() => (this.#refill = undefined));
       await this.#refill;
     }
     const producerId = this.#next;
@@ -53,8 +53,8 @@ export class ProducerIds {
    * Requests a new block of IDs from the controller. If the request times out but still commits, that block is
    * never used.
    */
-  async #takeBlock(timeoutMs: number): Promise<void> {
-    const count = PRODUCER_ID_BLOCK;
+  async #allocateBlock(timeoutMs: number): Promise<void> {
+    const count = PRODUCER_ID_BLOCK_SIZE;
     const { result } = await appendCommand(this.#broker, { kind: 'takeProducerIds', count }, timeoutMs);
     const { firstProducerId } = result;
     invariant(firstProducerId !== undefined, 'the result of takeProducerIds includes the first producer ID');

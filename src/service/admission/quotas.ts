@@ -15,45 +15,45 @@ export type Direction = 'write' | 'read';
 const BURST_MS = 1_000;
 
 /** Rate limiter for one user's quota. */
-export interface Pace {
+export interface Throttle {
   /** Maximum number of bytes to transfer in one response. */
   readonly bytesMax: number;
   /** Returns the time to wait before transferring more bytes. */
   delayMs(direction: Direction): number;
   /** Records transferred bytes against the quota. */
-  moved(direction: Direction, bytes: number): void;
+  record(direction: Direction, bytes: number): void;
 }
 
-export const UNLIMITED: Pace = { bytesMax: Infinity, delayMs: () => 0, moved: () => undefined };
+export const UNLIMITED: Throttle = { bytesMax: Infinity, delayMs: () => 0, record: () => undefined };
 
 export class Quotas {
   readonly #clock: Clock;
   /** Time at which all recorded bytes will have been paid off at the quota rate, keyed by direction and user. */
-  readonly #throughMs = new Map<string, number>();
+  readonly #throttledUntilMs = new Map<string, number>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  paceOf(user: string, bytesPerSecond: number): Pace {
+  throttleFor(user: string, bytesPerSecond: number): Throttle {
     if (bytesPerSecond === 0) return UNLIMITED;
-    const throughMs = (direction: Direction): number =>
-      this.#throughMs.get(`${direction} ${user}`) ?? -Infinity;
+    const throttledUntilMs = (direction: Direction): number =>
+      this.#throttledUntilMs.get(`${direction} ${user}`) ?? -Infinity;
     return {
       bytesMax: bytesPerSecond,
-      delayMs: (direction) => Math.max(0, throughMs(direction) - this.#clock.monotonicMs()),
-      moved: (direction, bytes) => {
-        const sinceMs = Math.max(throughMs(direction), this.#clock.monotonicMs() - BURST_MS);
-        this.#throughMs.set(`${direction} ${user}`, sinceMs + (bytes * 1_000) / bytesPerSecond);
-        if (this.#throughMs.size > 2 * USERS_MAX) this.#forgetIdle();
+      delayMs: (direction) => Math.max(0, throttledUntilMs(direction) - this.#clock.monotonicMs()),
+      record: (direction, bytes) => {
+        const sinceMs = Math.max(throttledUntilMs(direction), this.#clock.monotonicMs() - BURST_MS);
+        this.#throttledUntilMs.set(`${direction} ${user}`, sinceMs + (bytes * 1_000) / bytesPerSecond);
+        if (this.#throttledUntilMs.size > 2 * USERS_MAX) this.#evictIdle();
       },
     };
   }
 
-  #forgetIdle(): void {
+  #evictIdle(): void {
     const nowMs = this.#clock.monotonicMs();
-    for (const [key, throughMs] of this.#throughMs) {
-      if (throughMs < nowMs - BURST_MS) this.#throughMs.delete(key);
+    for (const [key, throttledUntilMs] of this.#throttledUntilMs) {
+      if (throttledUntilMs < nowMs - BURST_MS) this.#throttledUntilMs.delete(key);
     }
   }
 }

@@ -3,11 +3,11 @@
  * break every consumer of the partition. The batches of a partition complete validation in arrival order.
  */
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import type { GroupId } from '../../raft/types.js';
+import type { RaftGroupId } from '../../raft/types.js';
 import { BATCH_HEADER_BYTES } from '../../records/batch-header.js';
 import {
   type AcceptedBatch,
-  type RecordBatchRefusal,
+  type RecordBatchRejection,
   validateRecords,
 } from '../../records/batch-validate.js';
 import type { Decompress } from '../../broker/base/broker-options.js';
@@ -20,7 +20,7 @@ export class RecordChecks {
    * For each partition with validations in progress, a promise that resolves when the last one finishes. It never
    * rejects.
    */
-  readonly #last = new Map<GroupId, Promise<void>>();
+  readonly #last = new Map<RaftGroupId, Promise<void>>();
 
   constructor(clock: Clock, decompress: Decompress) {
     this.#clock = clock;
@@ -39,41 +39,41 @@ export class RecordChecks {
    * in the queue.
    */
   check(
-    group: GroupId,
+    group: RaftGroupId,
     batch: Uint8Array,
     accepted: AcceptedBatch,
     deadlineMs: number,
   ): Promise<number> | undefined {
     const before = this.#last.get(group);
     if (before === undefined && accepted.header.compression === 0) return undefined;
-    const look = (): Promise<number> => this.#look(batch, accepted, deadlineMs);
-    const looked = before === undefined ? look() : before.then(look);
+    const validate = (): Promise<number> => this.#validate(batch, accepted, deadlineMs);
+    const validated = before === undefined ? validate() : before.then(validate);
     const settled = (): void => {
       if (this.#last.get(group) === last) this.#last.delete(group);
     };
-    const last = looked.then(settled, settled);
+    const last = validated.then(settled, settled);
     this.#last.set(group, last);
-    return looked;
+    return validated;
   }
 
-  async #look(batch: Uint8Array, accepted: AcceptedBatch, deadlineMs: number): Promise<number> {
+  async #validate(batch: Uint8Array, accepted: AcceptedBatch, deadlineMs: number): Promise<number> {
     const { header, maxTimestampMs } = accepted;
-    if (this.#clock.monotonicMs() >= deadlineMs) throw tooLate();
+    if (this.#clock.monotonicMs() >= deadlineMs) throw validationTimeout();
     if (header.compression === 0) return maxTimestampMs;
     const records = await this.#decompress(batch.subarray(BATCH_HEADER_BYTES), header.compression);
     if (records === undefined) return maxTimestampMs;
     const verdict = validateRecords(records, header, 0, accepted.needsKeys);
-    if (!verdict.ok) throw refusedBatch(verdict);
+    if (!verdict.ok) throw invalidBatchError(verdict);
     return verdict.maxTimestampMs;
   }
 }
 
-function tooLate(): BellwetherError {
+function validationTimeout(): BellwetherError {
   const message =
     'the request timed out while earlier compressed batches for the partition were being validated';
   return new BellwetherError('REQUEST_TIMEOUT', message);
 }
 
-export function refusedBatch({ reason, message, metadata }: RecordBatchRefusal): BellwetherError {
+export function invalidBatchError({ reason, message, metadata }: RecordBatchRejection): BellwetherError {
   return new BellwetherError(reason, message, { metadata });
 }

@@ -4,13 +4,13 @@ import type { ClusterChange } from '../../cluster/cluster-types.js';
 import type { ClusterEvents } from '../../broker/metadata/cluster-host.js';
 
 export class UserChanges implements ClusterEvents {
-  readonly #looks = new Set<() => void>();
+  readonly #listeners = new Set<() => void>();
 
   /** Calls `listener` after each change to a user. Returns a function that removes the listener. */
-  watch(look: () => void): () => void {
-    this.#looks.add(look);
+  watch(listener: () => void): () => void {
+    this.#listeners.add(listener);
     return () => {
-      this.#looks.delete(look);
+      this.#listeners.delete(listener);
     };
   }
 
@@ -19,6 +19,6 @@ export class UserChanges implements ClusterEvents {
   }
 
   restored(): void {
-    for (const look of [...this.#looks]) look();
+    for (const listener of [...this.#listeners]) listener();
   }
 }

@@ -7,7 +7,7 @@ import { type TokenRecord, tokenId } from '../../cluster/users.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { decodeUtf8, encodeUtf8 } from '../../records/utf8.js';
 import { challenge, type Challenge } from '../../security/scram.js';
-import { hashOf } from '../../security/tokens.js';
+import { hashToken } from '../../security/tokens.js';
 import type { Call, Caller } from '../call/operation.js';
 import type { AuthBroker } from './auth-broker.js';
 
@@ -52,7 +52,7 @@ export function beginLogin(
       return { reply: encodeUtf8(reply), caller: { address, user, loginToken: tokenId(token) } };
     }
     const error = new BellwetherError('UNAUTHENTICATED', 'authentication failed: invalid user name or token');
-    clientState.callers.refusals.note(error, address);
+    clientState.callers.denials.record(error, address);
     throw error;
   };
 }
@@ -60,22 +60,22 @@ export function beginLogin(
 /** Implements SASL/PLAIN, whose single message contains the authorization identity, the user name and the token. */
 function plain(tokensOf: TokensOf): (message: string) => Proof {
   return (message) => {
-    const [actsFor = '', user = '', secret = ''] = message.split('\0');
-    const sha256 = hashOf(secret);
+    const [authorizationId = '', user = '', secret = ''] = message.split('\0');
+    const sha256 = hashToken(secret);
     const token = tokensOf(user).find((each) => each.sha256 === sha256);
-    return { user, token: ['', user].includes(actsFor) ? token : undefined, reply: '' };
+    return { user, token: ['', user].includes(authorizationId) ? token : undefined, reply: '' };
   };
 }
 
 function scram(tokensOf: TokensOf): (message: string) => Proof {
-  let begun: Challenge | undefined;
+  let pending: Challenge | undefined;
   return (message) => {
-    if (begun === undefined) {
-      begun = challenge(message);
-      return { user: '', token: begun && 'awaited', reply: begun?.text ?? '' };
+    if (pending === undefined) {
+      pending = challenge(message);
+      return { user: '', token: pending && 'awaited', reply: pending?.text ?? '' };
     }
-    const { user } = begun;
-    const proven = begun.verify(message, tokensOf(user));
+    const { user } = pending;
+    const proven = pending.verify(message, tokensOf(user));
     return { user, token: proven?.by, reply: proven?.text ?? '' };
   };
 }
@@ -87,7 +87,7 @@ function scram(tokensOf: TokensOf): (message: string) => Proof {
 export function followLogin(
   _broker: AuthBroker,
   { ended }: { readonly ended: () => void },
-  { whenRefused }: Call,
+  { onAccessRevoked }: Call,
 ): () => void {
-  return whenRefused(ended);
+  return onAccessRevoked(ended);
 }

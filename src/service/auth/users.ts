@@ -3,11 +3,17 @@
 import { checkFeatureLevel } from '../../broker/base/errors.js';
 import { submitCommand } from '../../broker/metadata/submit.js';
 import type { ClusterCommand } from '../../cluster/commands.js';
-import { type Grant, isSameGrant, RIGHT_ON, tokenId, type User } from '../../cluster/users.js';
+import {
+  type Grant,
+  isSameGrant,
+  PERMISSION_RESOURCE_TYPE,
+  tokenId,
+  type User,
+} from '../../cluster/users.js';
 import { ANONYMOUS, isUserName } from '../../base/config.js';
 import { BYTES_PER_SECOND_MIN, GRANTS_MAX } from '../../base/limits.js';
-import { makeVerifier } from '../../security/scram.js';
-import { hashOf, makeToken } from '../../security/tokens.js';
+import { createVerifier } from '../../security/scram.js';
+import { hashToken, generateToken } from '../../security/tokens.js';
 import { checkCount, checkInt, checkName, invalid } from '../call/fields.js';
 import type { Call } from '../call/operation.js';
 import type { AuthBroker } from './auth-broker.js';
@@ -72,10 +78,10 @@ export async function removeUser(
 /** Returns all users sorted by name, and whether authorization is enabled on this broker. */
 export function listUsers(broker: AuthBroker): {
   readonly users: readonly User[];
-  readonly areRightsHeld: boolean;
+  readonly isAuthorizationEnabled: boolean;
 } {
   const users = [...broker.cluster.state.users].sort((a, b) => (a.user < b.user ? -1 : 1));
-  return { users, areRightsHeld: broker.options.admins !== undefined };
+  return { users, isAuthorizationEnabled: broker.options.admins !== undefined };
 }
 
 /**
@@ -90,10 +96,10 @@ export async function createToken(
 ): Promise<{ readonly id: string; readonly token: string }> {
   if (user === ANONYMOUS)
     throw invalid('user', 'must not be the anonymous user, which cannot have tokens', user);
-  const token = makeToken();
-  const sha256 = hashOf(token);
+  const token = generateToken();
+  const sha256 = hashToken(token);
   const createdMs = Math.floor(broker.clock.wallMs());
-  const record = { sha256, ...makeVerifier(user, token), createdMs };
+  const record = { sha256, ...createVerifier(user, token), createdMs };
   await submit(broker, { kind: 'addToken', user, token: record }, timeoutMs);
   return { id: tokenId(record), token };
 }
@@ -134,9 +140,9 @@ export async function changeGrants(
   const grants = [...add, ...remove];
   checkCount('grants', grants, 1, GRANTS_MAX);
   grants.forEach(checkGrant);
-  const twice = grants.find((grant, i) => grants.findIndex((each) => isSameGrant(each, grant)) !== i);
-  if (twice !== undefined)
-    throw invalid('grants', 'must not contain the same grant twice', `${twice.right} ${twice.name}`);
+  const duplicate = grants.find((grant, i) => grants.findIndex((each) => isSameGrant(each, grant)) !== i);
+  if (duplicate !== undefined)
+    throw invalid('grants', 'must not contain the same grant twice', `${duplicate.right} ${duplicate.name}`);
   await submit(broker, { kind: 'changeGrants', user, add, remove }, timeoutMs);
 }
 
@@ -145,7 +151,7 @@ export async function changeGrants(
  * cluster permission.
  */
 function checkGrant({ right, name }: Grant): void {
-  const kind = RIGHT_ON[right];
+  const kind = PERMISSION_RESOURCE_TYPE[right];
   if (kind === 'cluster' && name !== '')
     throw invalid('grants.name', `must be empty because "${right}" is a cluster permission`, name);
   if (kind === 'cluster') return;

@@ -3,17 +3,24 @@
  * authorization.
  */
 
-import { type Pace, UNLIMITED } from '../admission/quotas.js';
-import { covers, type Grant, type Right, RIGHT_ON, RIGHTS, tokenId } from '../../cluster/users.js';
+import { type Throttle, UNLIMITED } from '../admission/quotas.js';
+import {
+  covers,
+  type Grant,
+  type Right,
+  PERMISSION_RESOURCE_TYPE,
+  PERMISSIONS,
+  tokenId,
+} from '../../cluster/users.js';
 import { ANONYMOUS } from '../../base/config.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { GROUPS_TOPIC } from '../../groups/groups-topic.js';
-import { hashOf } from '../../security/tokens.js';
+import { hashToken } from '../../security/tokens.js';
 import type { Callers } from '../admission/callers.js';
 import type { CallBroker } from './call-broker.js';
 
 /** The credentials that a caller presented. A caller without credentials is anonymous. */
-export interface Shown {
+export interface Credentials {
   /** User name from the client certificate or from SASL authentication. */
   readonly user?: string;
   /** The unverified token that was sent with the request. It takes precedence over `user`. */
@@ -23,7 +30,7 @@ export interface Shown {
 }
 
 /** Maps each action to the permissions that allow it. The `admin` permission allows every action. */
-const SUFFICIENT = {
+const PERMISSIONS_BY_ACTION = {
   read: ['read', 'manage'],
   write: ['write', 'manage'],
   manage: ['manage'],
@@ -35,29 +42,29 @@ const SUFFICIENT = {
   monitor: ['monitor'],
   admin: ['admin'],
   /** Discover the brokers' addresses. */
-  connect: RIGHTS,
+  connect: PERMISSIONS,
 } as const satisfies Record<string, readonly Right[]>;
 
-export type Asked = keyof typeof SUFFICIENT;
+export type Action = keyof typeof PERMISSIONS_BY_ACTION;
 
 export interface Access {
   /**
    * Returns whether the caller may perform an action on the named topic or group. Without `name`, a permission on
    * any topic or group is sufficient.
    */
-  may(asked: Asked, name?: string): boolean;
+  may(action: Action, name?: string): boolean;
   /**
    * Throws unless the caller may perform the action. The error does not reveal whether the named resource exists.
    *
    * @throws BellwetherError PERMISSION_DENIED, UNAUTHENTICATED
    */
-  check(asked: Asked, name?: string): void;
+  check(action: Action, name?: string): void;
   /** Rate limiter for the caller's produce and fetch quota. */
-  readonly pace: Pace;
+  readonly throttle: Throttle;
 }
 
 /** Unrestricted access, given to administrators and, if authorization is disabled, to all callers. */
-export const EVERYTHING: Access = { may: () => true, check: () => undefined, pace: UNLIMITED };
+export const FULL_ACCESS: Access = { may: () => true, check: () => undefined, throttle: UNLIMITED };
 
 /** Returns whether a caller may read the metrics, or undefined if authorization is disabled. */
 export function mayMonitor(
@@ -83,12 +90,12 @@ export function identify(
   broker: CallBroker,
   callers: Callers,
   caller: Parameters<typeof accessOf>[2],
-): { readonly user: string | undefined; readonly hasRights: boolean | undefined } {
+): { readonly user: string | undefined; readonly hasPermissions: boolean | undefined } {
   const found = userOf(broker.cluster.state.users, caller);
   const isUnknown = found instanceof BellwetherError;
   const user = isUnknown || found === ANONYMOUS ? undefined : found;
-  if (broker.options.admins === undefined) return { user, hasRights: undefined };
-  return { user, hasRights: !isUnknown && accessOf(broker, callers, caller).may('connect') };
+  if (broker.options.admins === undefined) return { user, hasPermissions: undefined };
+  return { user, hasPermissions: !isUnknown && accessOf(broker, callers, caller).may('connect') };
 }
 
 type Users = CallBroker['cluster']['state']['users'];
@@ -101,38 +108,38 @@ type Users = CallBroker['cluster']['state']['users'];
 export function accessOf(
   { options: { admins }, cluster }: CallBroker,
   callers: Callers,
-  shown: Shown & { readonly address: string },
+  credentials: Credentials & { readonly address: string },
 ): Access {
-  if (admins === undefined) return EVERYTHING;
-  const refuse = (error: BellwetherError): never => {
-    callers.refusals.note(error, shown.address);
+  if (admins === undefined) return FULL_ACCESS;
+  const deny = (error: BellwetherError): never => {
+    callers.denials.record(error, credentials.address);
     throw error;
   };
-  const found = userOf(cluster.state.users, shown);
-  const user = found instanceof BellwetherError ? refuse(found) : found;
-  if (admins.includes(user)) return EVERYTHING;
+  const found = userOf(cluster.state.users, credentials);
+  const user = found instanceof BellwetherError ? deny(found) : found;
+  if (admins.includes(user)) return FULL_ACCESS;
   const grants = (): readonly Grant[] => cluster.state.users.get(user)?.grants ?? [];
-  const may: Access['may'] = (asked, name) => isAllowed(grants(), asked, name);
+  const may: Access['may'] = (action, name) => isAllowed(grants(), action, name);
   return {
     may,
-    get pace() {
-      return callers.quotas.paceOf(user, cluster.state.users.get(user)?.bytesPerSecond ?? 0);
+    get throttle() {
+      return callers.quotas.throttleFor(user, cluster.state.users.get(user)?.bytesPerSecond ?? 0);
     },
-    check(asked, name) {
-      if (!may(asked, name)) refuse(refusal(user, asked, name));
+    check(action, name) {
+      if (!may(action, name)) deny(accessDenied(user, action, name));
     },
   };
 }
 
-function userOf(users: Users, { user, token, loginToken }: Shown): string | BellwetherError {
+function userOf(users: Users, { user, token, loginToken }: Credentials): string | BellwetherError {
   if (token !== undefined) {
     const unknown = 'the token is invalid or has been revoked';
-    return users.ofToken(hashOf(token)) ?? new BellwetherError('UNAUTHENTICATED', unknown);
+    return users.ofToken(hashToken(token)) ?? new BellwetherError('UNAUTHENTICATED', unknown);
   }
   if (user === undefined) return ANONYMOUS;
-  const isOver =
+  const isRevoked =
     loginToken !== undefined && !users.get(user)?.tokens.some((each) => tokenId(each) === loginToken);
-  if (!isOver) return user;
+  if (!isRevoked) return user;
   return new BellwetherError(
     'UNAUTHENTICATED',
     `the token that user ${user} authenticated with has been revoked`,
@@ -142,23 +149,23 @@ function userOf(users: Users, { user, token, loginToken }: Shown): string | Bell
   );
 }
 
-function isAllowed(grants: readonly Grant[], asked: Asked, name: string | undefined): boolean {
-  const sufficient: readonly Right[] = SUFFICIENT[asked];
+function isAllowed(grants: readonly Grant[], action: Action, name: string | undefined): boolean {
+  const sufficient: readonly Right[] = PERMISSIONS_BY_ACTION[action];
   const isGranted = grants.some(
     ({ right, name: on }) =>
       right === 'admin' ||
       (sufficient.includes(right) &&
-        (name === undefined || RIGHT_ON[right] === 'cluster' || covers(on, name))),
+        (name === undefined || PERMISSION_RESOURCE_TYPE[right] === 'cluster' || covers(on, name))),
   );
   // A user of any consumer group may describe `__consumer_offsets`, because group coordinators are the leaders of
   // its partitions.
-  const isOfGroups = asked === 'describe' && name === GROUPS_TOPIC;
-  return isGranted || (isOfGroups && isAllowed(grants, 'use', undefined));
+  const isOffsetsTopic = action === 'describe' && name === GROUPS_TOPIC;
+  return isGranted || (isOffsetsTopic && isAllowed(grants, 'use', undefined));
 }
 
-function refusal(user: string, asked: Asked, name: string | undefined): BellwetherError {
-  const [right] = SUFFICIENT[asked];
-  const kind = RIGHT_ON[right];
+function accessDenied(user: string, action: Action, name: string | undefined): BellwetherError {
+  const [right] = PERMISSIONS_BY_ACTION[action];
+  const kind = PERMISSION_RESOURCE_TYPE[right];
   const on = kind === 'cluster' ? '' : ` on ${name === undefined ? `any ${kind}` : `${kind} ${name}`}`;
   const metadata = { user, right, on: kind, ...(name !== undefined && { [kind]: name }) };
   if (user !== ANONYMOUS) {

@@ -60,8 +60,8 @@ export function checkAddress(field: string, value: string): void {
 
 /** Checks that a list of broker IDs has no duplicates. */
 export function checkDistinct(field: string, value: readonly string[]): void {
-  const twice = value.find((each, i) => value.indexOf(each) !== i);
-  if (twice !== undefined) throw invalid(field, 'must not contain the same broker twice', twice);
+  const duplicate = value.find((each, i) => value.indexOf(each) !== i);
+  if (duplicate !== undefined) throw invalid(field, 'must not contain the same broker twice', duplicate);
 }
 
 /** Checks that a list has from `min` to `max` elements. */

@@ -34,9 +34,9 @@ export function assignmentOf(
  */
 export function leaderReplica(broker: CallBroker, ref: PartitionRef): PartitionHost {
   const assignment = assignmentOf(broker, ref);
-  broker.hurry(assignment.group);
+  broker.expedite(assignment.group);
   const replica = broker.replica(assignment.group);
-  if (replica?.leads !== true) throw broker.elsewhere(assignment.group, assignment);
+  if (replica?.leads !== true) throw broker.notLeaderError(assignment.group, assignment);
   return replica;
 }
 

@@ -1,12 +1,12 @@
 /** The request context that every operation receives, regardless of the listener that the request arrived on. */
 
 import type { BellwetherError } from '../../errors/bellwether-error.js';
-import type { Access, Shown } from './access.js';
-import type { Reach } from './reach.js';
+import type { Access, Credentials } from './access.js';
+import type { AdvertisedListeners } from './advertised-listeners.js';
 import type { ClientState } from '../admission/client-state.js';
 
 /** The credentials and address of the client that sent a request. */
-export interface Caller extends Shown {
+export interface Caller extends Credentials {
   /** The client's HOST:PORT, or a descriptive name. */
   readonly address: string;
 }
@@ -28,7 +28,7 @@ export interface Call extends CallOptions {
   readonly caller: Caller;
   readonly clientState: ClientState;
   /** The broker addresses to advertise to this caller. */
-  readonly reach: Reach;
+  readonly advertisedListeners: AdvertisedListeners;
   /**
    * The caller's permissions, for per-resource checks and for filtering results. The operation's authorization rule
    * has already passed.
@@ -38,7 +38,7 @@ export interface Call extends CallOptions {
    * Registers a callback for long-running requests: `end` is called with the error if the caller loses
    * authorization for the request. Returns a function that removes the callback.
    */
-  readonly whenRefused: (end: (error: BellwetherError) => void) => () => void;
+  readonly onAccessRevoked: (end: (error: BellwetherError) => void) => () => void;
 }
 
 /** Identifies a partition in a request. */

@@ -7,14 +7,14 @@ import { hostsOf } from '../../cluster/desired.js';
 import { type Move, planEvacuation } from '../../cluster/evacuation.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { quorumSize } from '../../raft/quorum.js';
-import type { BrokerId, GroupId } from '../../raft/types.js';
+import type { BrokerId, RaftGroupId } from '../../raft/types.js';
 import { controllerOf } from './cluster.js';
 import { checkAddress, checkBrokerName, checkName } from '../call/fields.js';
 import type { Call } from '../call/operation.js';
 import type { ClusterBroker } from './cluster-broker.js';
 
 /** Maximum number of reassignments that one RemoveBroker request submits to the controller concurrently. */
-const MOVES_AT_ONCE = 64;
+const CONCURRENT_REASSIGNMENTS_MAX = 64;
 
 /**
  * Maximum number of passes in which RemoveBroker reassigns partitions. Later passes find partitions that were
@@ -93,7 +93,7 @@ async function submitMoves(
       await submitCommand(broker, { kind: 'reassignPartition', ...move }, leftMs());
     }
   };
-  await Promise.all(Array.from({ length: Math.min(MOVES_AT_ONCE, moves.length) }, worker));
+  await Promise.all(Array.from({ length: Math.min(CONCURRENT_REASSIGNMENTS_MAX, moves.length) }, worker));
 }
 
 /**
@@ -146,7 +146,7 @@ export function checkBrokerStop(broker: ClusterBroker, { broker: id }: BrokerReq
       metadata: { broker: id },
     });
   }
-  const isBlocked = (group: GroupId, voters: readonly BrokerId[]): boolean => {
+  const isBlocked = (group: RaftGroupId, voters: readonly BrokerId[]): boolean => {
     const inSync = table.leaderOf(group)?.inSyncReplicas ?? [];
     const left = voters.filter((voter) => voter !== id && inSync.includes(voter) && broker.isAlive(voter));
     return voters.includes(id) && left.length < quorumSize(voters.length);
@@ -179,7 +179,7 @@ export interface BrokerDescription extends BrokerRegistration {
 export function listBrokers(
   broker: ClusterBroker,
   _: unknown,
-  { reach }: Call,
+  { advertisedListeners }: Call,
 ): {
   readonly brokers: BrokerDescription[];
   readonly clusterFeatureLevel: number;
@@ -193,7 +193,7 @@ export function listBrokers(
   const brokers = [...state.brokers.values()]
     .map((each) => ({
       ...each,
-      address: reach.address(each.id),
+      address: advertisedListeners.address(each.id),
       alive: broker.isAlive(each.id),
       controller: each.id === controller,
       leaderCount: broker.table.countLedBy(each.id),

@@ -4,4 +4,4 @@ import type { Broker } from '../../broker/broker.js';
 import type { TopicsBroker } from '../topics/topics-broker.js';
 
 export type ClusterBroker = TopicsBroker &
-  Pick<Broker, 'balancer' | 'disk' | 'failover' | 'features' | 'group' | 'leadership' | 'readiness'>;
+  Pick<Broker, 'balancer' | 'disk' | 'failover' | 'features' | 'raftGroup' | 'leadership' | 'readiness'>;

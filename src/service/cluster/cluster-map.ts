@@ -3,7 +3,7 @@
  * by index.
  */
 
-import { placeOf } from '../../cluster/desired.js';
+import { desiredReplicas } from '../../cluster/desired.js';
 import type { BrokerId } from '../../raft/types.js';
 import { controllerOf } from './cluster.js';
 import type { Call } from '../call/operation.js';
@@ -39,19 +39,19 @@ export interface TopicOnMap {
 export function clusterMap(broker: ClusterBroker, _: unknown, { access }: Call): ClusterMap {
   const { state } = broker.cluster;
   const brokers = [...state.brokers.keys()].sort();
-  const places = new Map(brokers.map((id, place) => [id, place]));
-  const place = (id: BrokerId | undefined): number => places.get(id ?? '') ?? NONE;
+  const indexes = new Map(brokers.map((id, index) => [id, index]));
+  const index = (id: BrokerId | undefined): number => indexes.get(id ?? '') ?? NONE;
   return {
     brokers,
     alive: brokers.map((id) => broker.isAlive(id)),
-    controller: place(controllerOf(broker).controller),
+    controller: index(controllerOf(broker).controller),
     sequence: state.leadership.lastSequence,
     topics: sortedTopics(broker, access).map(({ topic, partitions }) => {
       // Fill both arrays in one pass, because iteration dominates the cost with thousands of partitions.
       const [leaders, preferred]: [number[], number[]] = [[], []];
       for (const assignment of partitions) {
-        leaders.push(place(broker.table.leaderOf(assignment.group)?.leader));
-        preferred.push(place(placeOf(assignment)[0]));
+        leaders.push(index(broker.table.leaderOf(assignment.group)?.leader));
+        preferred.push(index(desiredReplicas(assignment)[0]));
       }
       return { name: topic, leaders, preferred };
     }),

@@ -6,13 +6,13 @@ import { imbalancePercent, leaderSpread } from '../../cluster/preferred.js';
 import type { BrokerId } from '../../raft/types.js';
 import { checkCount, checkTopicName } from '../call/fields.js';
 import type { Call } from '../call/operation.js';
-import type { Reach } from '../call/reach.js';
+import type { AdvertisedListeners } from '../call/advertised-listeners.js';
 import { TopicDescriber, type TopicDescription } from '../topics/topic-description.js';
 import { defaultPartitions, knownTopic, sortedTopics } from '../topics/topics.js';
 import type { ClusterBroker } from './cluster-broker.js';
 
 /** Maximum number of topics in one metadata request. */
-const TOPICS_OF_REQUEST_MAX = 1_000;
+const TOPICS_PER_REQUEST_MAX = 1_000;
 
 /** A broker as it is described to clients. */
 export interface KnownBroker {
@@ -48,10 +48,10 @@ export interface Metadata extends Members {
   readonly topics: TopicDescription[];
 }
 
-export function describeMembers(broker: ClusterBroker, _: unknown, { reach }: Call): Members {
+export function describeMembers(broker: ClusterBroker, _: unknown, { advertisedListeners }: Call): Members {
   return {
     clusterId: broker.cluster.state.clusterId,
-    brokers: knownBrokers(broker, reach),
+    brokers: knownBrokers(broker, advertisedListeners),
     controller: controllerOf(broker).controller,
     defaultPartitions: defaultPartitions(broker),
   };
@@ -67,7 +67,7 @@ export async function metadata(
   { topics: names }: { readonly topics: readonly string[] },
   call: Call,
 ): Promise<Metadata> {
-  checkCount('topics', names, 0, TOPICS_OF_REQUEST_MAX);
+  checkCount('topics', names, 0, TOPICS_PER_REQUEST_MAX);
   names.forEach(checkTopicName);
   const named = [...new Set(names)].sort();
   const topics =
@@ -101,9 +101,13 @@ export interface ClusterDescription extends Controller {
 
 const NO_PARTITIONS = { preferred: 0, ledElsewhere: 0 } as const;
 
-export function describeCluster(broker: ClusterBroker, _: unknown, { reach }: Call): ClusterDescription {
+export function describeCluster(
+  broker: ClusterBroker,
+  _: unknown,
+  { advertisedListeners }: Call,
+): ClusterDescription {
   const { cluster, table, balancer } = broker;
-  const brokers = knownBrokers(broker, reach);
+  const brokers = knownBrokers(broker, advertisedListeners);
   const leaders = new Map<BrokerId, number>();
   // Count everything in one pass, because the SDK calls this on every broker discovery and there may be thousands
   // of partitions.
@@ -167,7 +171,7 @@ export function describeHealth({
     clusterFeatureLevel: cluster.state.featureLevel,
     warnings: [...(options.warnings?.() ?? []), ...neverJoined(cluster)],
     diskFreeBytes: Number.isFinite(disk.space.freeBytes) ? disk.space.freeBytes : undefined,
-    certificatesEndMs: options.certificatesEndMs?.(),
+    certificatesEndMs: options.certificateExpiryMs?.(),
   };
 }
 
@@ -182,17 +186,17 @@ function neverJoined({ voters = [], state }: ClusterBroker['cluster']): string[]
 }
 
 /** Returns the brokers that have an advertised address for the caller's listener, sorted by ID. */
-function knownBrokers(broker: ClusterBroker, reach: Reach): KnownBroker[] {
+function knownBrokers(broker: ClusterBroker, advertisedListeners: AdvertisedListeners): KnownBroker[] {
   const nowMs = broker.clock.monotonicMs();
   return [...broker.cluster.state.brokers.values()]
     .map(({ id, rack }) => ({
       id,
-      address: reach.address(id),
+      address: advertisedListeners.address(id),
       rack,
       alive: broker.isAlive(id),
       silentMs: broker.isAlive(id) ? 0 : nowMs - (broker.liveness.lastConfirmedMs(id) ?? -Infinity),
       number: broker.cluster.state.brokerNumber(id),
-      kafkaAddress: reach.kafkaAddress(id),
+      kafkaAddress: advertisedListeners.kafkaAddress(id),
     }))
     .filter(({ address, kafkaAddress }) => address !== '' || kafkaAddress !== '')
     .sort((a, b) => (a.id < b.id ? -1 : 1));

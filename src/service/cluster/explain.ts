@@ -8,7 +8,7 @@ import { hostsOf } from '../../cluster/desired.js';
 import { preferredLeader } from '../../cluster/preferred.js';
 import type { LeadershipChange } from '../../cluster/leadership-change.js';
 import { quorumSize } from '../../raft/quorum.js';
-import type { BrokerId, GroupId } from '../../raft/types.js';
+import type { BrokerId, RaftGroupId } from '../../raft/types.js';
 import { CLUSTER_GROUP } from '../../broker/metadata/cluster-host.js';
 import type { ClusterBroker } from './cluster-broker.js';
 
@@ -25,7 +25,7 @@ export type Obstacle =
   | 'BALANCE_OFF'
   | 'BALANCE_PENDING';
 
-export interface Standing {
+export interface ReplicaStatus {
   readonly broker: BrokerId;
   readonly leads: boolean;
   readonly obstacles: readonly Obstacle[];
@@ -44,14 +44,14 @@ export interface Explanation {
   readonly preferredLeader: BrokerId;
   readonly summary: string;
   /** The status of each replica, in order of leader preference. */
-  readonly replicas: readonly Standing[];
+  readonly replicas: readonly ReplicaStatus[];
   /** Recent leader changes, newest first. */
   readonly changes: readonly LeadershipChange[];
 }
 
 /** The membership of a Raft group, which determines the replicas that can become leader. */
 interface Members {
-  readonly group: GroupId;
+  readonly group: RaftGroupId;
   readonly voters: readonly BrokerId[];
   /** Voters and learners, in order of leader preference. */
   readonly hosts: readonly BrokerId[];
@@ -72,16 +72,16 @@ export function explainPartition(broker: ClusterBroker, assignment: PartitionAss
  */
 export function explainController(broker: ClusterBroker): Explanation {
   const { voters, learners } = broker.cluster.group.raft.membership;
-  if (voters.length === 0) throw broker.clusterElsewhere();
+  if (voters.length === 0) throw broker.notControllerError();
   return explain(broker, { group: CLUSTER_GROUP, voters, hosts: [...voters, ...learners] });
 }
 
 function explain(broker: ClusterBroker, { group, voters, hosts }: Members): Explanation {
   const leader = broker.table.leaderOf(group);
-  const heard = voters.filter((voter) => broker.isAlive(voter));
-  const hasQuorum = heard.length >= quorumSize(voters.length);
+  const reachable = voters.filter((voter) => broker.isAlive(voter));
+  const hasQuorum = reachable.length >= quorumSize(voters.length);
   const preferred = preferredLeader(broker.cluster.state, group, voters);
-  const replicas = hosts.map((id): Standing => {
+  const replicas = hosts.map((id): ReplicaStatus => {
     const coolDownMs = coolDownOf(broker, group, id, id === preferred);
     const lagEntries = lagOf(broker, group, id);
     const leads = leader?.leader === id;
@@ -105,7 +105,7 @@ function explain(broker: ClusterBroker, { group, voters, hosts }: Members): Expl
     replicas,
     changes: broker.cluster.state.leadership.ofGroup(group),
   };
-  return { ...facts, summary: summaryOf(facts, heard, voters) };
+  return { ...facts, summary: summaryOf(facts, reachable, voters) };
 }
 
 /**
@@ -113,8 +113,8 @@ function explain(broker: ClusterBroker, { group, voters, hosts }: Members): Expl
  * cool-down of the most recently deposed leader, and the leader balancing cool-down of a preferred leader that
  * recently started or lost leadership.
  */
-function coolDownOf(broker: ClusterBroker, group: GroupId, id: BrokerId, isPreferred: boolean): number {
-  const deposedMs = broker.group(group)?.raft.coolDownMs(broker.clock.monotonicMs(), id) ?? 0;
+function coolDownOf(broker: ClusterBroker, group: RaftGroupId, id: BrokerId, isPreferred: boolean): number {
+  const deposedMs = broker.raftGroup(group)?.raft.coolDownMs(broker.clock.monotonicMs(), id) ?? 0;
   const balanceMs = isPreferred && broker.balancer.isOn ? broker.balancer.coolDownMs(group, id) : 0;
   return Math.ceil(Math.max(deposedMs, balanceMs));
 }
@@ -123,8 +123,8 @@ function coolDownOf(broker: ClusterBroker, group: GroupId, id: BrokerId, isPrefe
  * Returns the number of entries by which a replica trails the leader. Returns undefined if this broker is not the
  * leader, or if the replica has not responded to this leader yet and its position is unknown.
  */
-function lagOf(broker: ClusterBroker, group: GroupId, id: BrokerId): number | undefined {
-  const raft = broker.group(group)?.raft;
+function lagOf(broker: ClusterBroker, group: RaftGroupId, id: BrokerId): number | undefined {
+  const raft = broker.raftGroup(group)?.raft;
   if (raft?.role !== 'leader') return undefined;
   if (id === broker.id) return 0;
   const match = raft.progress.get(id)?.match ?? 0;
@@ -135,8 +135,8 @@ function lagOf(broker: ClusterBroker, group: GroupId, id: BrokerId): number | un
  * Returns whether a replica is lagging. The leader compares the replica's match index with the commit index. Other
  * brokers use the ISR that the leader reported.
  */
-function isLagging(broker: ClusterBroker, group: GroupId, id: BrokerId): boolean {
-  const raft = broker.group(group)?.raft;
+function isLagging(broker: ClusterBroker, group: RaftGroupId, id: BrokerId): boolean {
+  const raft = broker.raftGroup(group)?.raft;
   if (raft?.role === 'leader') {
     const match = raft.progress.get(id)?.match ?? 0;
     return match > 0 && match < raft.commitIndex;
@@ -147,36 +147,37 @@ function isLagging(broker: ClusterBroker, group: GroupId, id: BrokerId): boolean
 
 function summaryOf(
   { leader, term, preferredLeader, replicas }: Omit<Explanation, 'summary'>,
-  heard: readonly BrokerId[],
+  reachable: readonly BrokerId[],
   voters: readonly BrokerId[],
 ): string {
   if (leader === undefined) {
-    const missing = voters.filter((voter) => !heard.includes(voter));
-    if (heard.length >= quorumSize(voters.length)) return 'There is no leader: an election is in progress.';
+    const missing = voters.filter((voter) => !reachable.includes(voter));
+    if (reachable.length >= quorumSize(voters.length))
+      return 'There is no leader: an election is in progress.';
     const are = missing.length === 1 ? 'is' : 'are';
     return `There is no leader: ${list(missing)} ${are} unreachable, and an election requires a majority of ${list(voters)}.`;
   }
   const leads = `${leader} is the leader in term ${String(term)}`;
   if (leader === preferredLeader) return `${leads} and is the preferred leader.`;
   const preferred = replicas.find(({ broker }) => broker === preferredLeader);
-  return `${leads}; the preferred leader ${preferredLeader} ${whyNot(preferred)}.`;
+  return `${leads}; the preferred leader ${preferredLeader} ${describeObstacle(preferred)}.`;
 }
 
 /**
  * Describes the first reason why the preferred leader is not the leader, as a predicate for the summary sentence.
  */
-function whyNot(standing: Standing | undefined): string {
-  switch (standing?.obstacles[0]) {
+function describeObstacle(status: ReplicaStatus | undefined): string {
+  switch (status?.obstacles[0]) {
     case 'NOT_HEARD_FROM':
       return 'is unreachable';
     case 'LEARNER':
       return 'is still a learner';
     case 'LAGGING':
-      return standing.lagEntries === undefined
+      return status.lagEntries === undefined
         ? 'is not in sync'
-        : `is ${String(standing.lagEntries)} entries behind`;
+        : `is ${String(status.lagEntries)} entries behind`;
     case 'COOLING_DOWN':
-      return `is in a cool-down for another ${String(Math.ceil(standing.coolDownMs / 1_000))} s because it recently started or lost leadership`;
+      return `is in a cool-down for another ${String(Math.ceil(status.coolDownMs / 1_000))} s because it recently started or lost leadership`;
     case 'BALANCE_PENDING':
       return 'will regain leadership shortly';
     case 'BALANCE_OFF':

@@ -24,9 +24,9 @@ import { knownTopic } from '../topics/topics.js';
 import type { ClusterBroker } from './cluster-broker.js';
 
 /** Maximum number of leader changes that one ListFailovers request returns. */
-const FAILOVERS_MAX = 1_000;
+const LIST_FAILOVERS_LIMIT_MAX = 1_000;
 /** Number of leader changes that ListFailovers returns if the request sets no limit. */
-const FAILOVERS_DEFAULT = 100;
+const LIST_FAILOVERS_LIMIT_DEFAULT = 100;
 /** Maximum number of topics in one leadership watch. */
 const WATCH_TOPICS_MAX = 1_000;
 
@@ -55,7 +55,7 @@ export interface PartitionLeader {
 export async function partitionLeader(
   broker: ClusterBroker,
   request: PartitionLeaderRequest,
-  { timeoutMs, reach }: Call,
+  { timeoutMs, advertisedListeners }: Call,
 ): Promise<PartitionLeader> {
   checkPartitionRef(request);
   const assignment = broker.assignment(request.topic, request.partition);
@@ -71,7 +71,7 @@ export async function partitionLeader(
     leader: leader.leader,
     followers: hostsOf(assignment).filter((replica) => replica !== leader.leader),
     term: leader.term,
-    leaderAddress: reach.address(leader.leader),
+    leaderAddress: advertisedListeners.address(leader.leader),
     inSyncReplicas: leader.inSyncReplicas,
     highWatermark: broker.replica(group)?.log.highWatermark,
     leaderSinceMs: leader.leaderSinceMs,
@@ -114,7 +114,7 @@ export async function transferLeadership(
 ): Promise<FailoverResult> {
   checkPartitionRef(request);
   const assignment = broker.assignment(request.topic, request.partition);
-  return broker.failover.handOver(assignment, checkedMove(request), timeoutMs);
+  return broker.failover.transferLeadership(assignment, checkedMove(request), timeoutMs);
 }
 
 function checkedMove({
@@ -140,12 +140,12 @@ export interface WatchLeadershipRequest extends WatchRequest {
 export function watchLeadership(
   broker: ClusterBroker,
   { topics, afterSequence, sink }: WatchLeadershipRequest,
-  { access, whenRefused }: Call,
+  { access, onAccessRevoked }: Call,
 ): Watch {
   checkCount('topics', topics, 0, WATCH_TOPICS_MAX);
   for (const topic of topics) checkKnown(broker, topic);
   checkInt('after_sequence', afterSequence, 0, Number.MAX_SAFE_INTEGER);
-  const seen: WatchSink = {
+  const filteredSink: WatchSink = {
     get isFull() {
       return sink.isFull;
     },
@@ -153,17 +153,17 @@ export function watchLeadership(
       if (access.may('describe', change.topic)) sink.changed(change);
     },
     ended: (error) => {
-      leave();
+      unsubscribe();
       sink.ended(error);
     },
   };
-  const watch = broker.leadership.watches.watch({ topics, afterSequence }, seen);
-  const leave = whenRefused((error) => {
+  const watch = broker.leadership.watches.watch({ topics, afterSequence }, filteredSink);
+  const unsubscribe = onAccessRevoked((error) => {
     watch.stop();
     sink.ended(error);
   });
   const stop = (): void => {
-    leave();
+    unsubscribe();
     watch.stop();
   };
   return { ...watch, stop };
@@ -179,10 +179,10 @@ export interface ListFailoversRequest {
 /** Returns leader changes, newest first. The initial leader of a new partition does not count as a change. */
 export function listFailovers(
   broker: ClusterBroker,
-  { topic, partition, limit = FAILOVERS_DEFAULT }: ListFailoversRequest,
+  { topic, partition, limit = LIST_FAILOVERS_LIMIT_DEFAULT }: ListFailoversRequest,
   { access }: Call,
 ): readonly LeadershipChange[] {
-  checkInt('limit', limit, 1, FAILOVERS_MAX);
+  checkInt('limit', limit, 1, LIST_FAILOVERS_LIMIT_MAX);
   checkInt('partition', partition, 0, INT32_MAX);
   if (topic !== undefined) checkTopicName(topic);
   if (topic === undefined && partition !== undefined)

@@ -17,7 +17,7 @@ import type { Call, PartitionRef } from '../call/operation.js';
 import type { GroupsBroker } from './groups-broker.js';
 
 /** Partitions that one request may name. */
-const PARTITIONS_OF_REQUEST_MAX = 1_000;
+const PARTITIONS_PER_REQUEST_MAX = 1_000;
 
 export interface CommitOffsetsRequest extends Partial<Committer> {
   readonly group: string;
@@ -33,7 +33,7 @@ export interface GroupRequest {
 
 function checkGroupRequest({ group, partitions }: GroupRequest): void {
   checkName('group', group);
-  checkCount('partitions', partitions, 1, PARTITIONS_OF_REQUEST_MAX);
+  checkCount('partitions', partitions, 1, PARTITIONS_PER_REQUEST_MAX);
   partitions.forEach(checkPartitionRef);
 }
 
@@ -50,7 +50,7 @@ export async function commitOffsets(
   { timeoutMs }: Call,
 ): Promise<void> {
   checkName('group', group);
-  checkCount('offsets', offsets, 1, PARTITIONS_OF_REQUEST_MAX);
+  checkCount('offsets', offsets, 1, PARTITIONS_PER_REQUEST_MAX);
   offsets.forEach((each, i) => {
     checkOffset(`offsets[${String(i)}].offset`, each.offset);
     checkPartitionRef(each);
@@ -92,15 +92,18 @@ export async function deleteOffsets(
   }));
   // Where the group is coordinated comes first: there it is refused while the group has members. What was committed before 1970 is
   // deleted where only some partitions are named: nothing.
-  const isHome = ({ assignment }: Target): boolean => assignment.topic === GROUPS_TOPIC;
+  const isCoordinatorPartition = ({ assignment }: Target): boolean => assignment.topic === GROUPS_TOPIC;
   const ref = groupPartition(broker, group);
-  const home = broker.cluster.state.partition(ref.topic, ref.partition);
-  const asked = home === undefined ? [] : [{ assignment: home, commit: { ...deletion, committedAtMs: 0 } }];
-  const first = deletions.filter(isHome);
+  const coordinatorPartition = broker.cluster.state.partition(ref.topic, ref.partition);
+  const asked =
+    coordinatorPartition === undefined
+      ? []
+      : [{ assignment: coordinatorPartition, commit: { ...deletion, committedAtMs: 0 } }];
+  const first = deletions.filter(isCoordinatorPartition);
   await commitAll(broker, first.length > 0 ? first : asked, timeoutMs);
   await commitAll(
     broker,
-    deletions.filter((each) => !isHome(each)),
+    deletions.filter((each) => !isCoordinatorPartition(each)),
     timeoutMs,
   );
 }
@@ -137,8 +140,8 @@ export async function commitOne(
     return;
   }
   const partition = broker.replica(assignment.group);
-  if (partition === undefined) throw broker.elsewhere(assignment.group, assignment);
-  checkNoMembers(broker.groups, assignment.group, commit);
+  if (partition === undefined) throw broker.notLeaderError(assignment.group, assignment);
+  checkNoMembers(broker.consumerGroups, assignment.group, commit);
   await partition.commitOffset(commit, leftMs);
 }
 
@@ -198,8 +201,8 @@ export async function fetchAllOffsets(
   call: Pick<Call, 'timeoutMs'>,
 ): Promise<(ConsumerGroupOffset | undefined)[]> {
   const offsets: (ConsumerGroupOffset | undefined)[] = [];
-  for (let from = 0; from < partitions.length; from += PARTITIONS_OF_REQUEST_MAX) {
-    const page = partitions.slice(from, from + PARTITIONS_OF_REQUEST_MAX);
+  for (let from = 0; from < partitions.length; from += PARTITIONS_PER_REQUEST_MAX) {
+    const page = partitions.slice(from, from + PARTITIONS_PER_REQUEST_MAX);
     offsets.push(...(await fetchOffsets(broker, { group, partitions: page }, call)));
   }
   return offsets;
@@ -218,7 +221,7 @@ async function readFrom(
   }
   const replicas = led.map((assignment) => {
     const replica = broker.replica(assignment.group);
-    if (replica === undefined) throw broker.elsewhere(assignment.group, assignment);
+    if (replica === undefined) throw broker.notLeaderError(assignment.group, assignment);
     return replica;
   });
   return Promise.all(replicas.map((replica) => replica.committedOffset(consumerGroup, timeoutMs)));

@@ -3,7 +3,7 @@
 import { GROUPS_TOPIC } from '../../groups/groups-topic.js';
 import type { GroupState } from '../../groups/membership.js';
 import { checkInt } from '../call/fields.js';
-import { homeAt } from './group-home.js';
+import { shardAt } from './coordinator-shard.js';
 import type { Call } from '../call/operation.js';
 import type { GroupsBroker } from './groups-broker.js';
 
@@ -30,13 +30,13 @@ export interface GroupPage {
   readonly nextPageToken: string;
 }
 
-const NOTHING = { state: undefined, memberCount: 0, partitionCount: 0, lag: 0, committedAtMs: 0 };
+const EMPTY_SUMMARY = { state: undefined, memberCount: 0, partitionCount: 0, lag: 0, committedAtMs: 0 };
 
 /** Groups of one page at most. */
 const PAGE_SIZE_MAX = 1_000;
 
 /** Entries that are looked at in one turn of the event loop. */
-const ENTRIES_A_TURN = 20_000;
+const ENTRIES_PER_ITERATION = 20_000;
 
 export async function listGroups(
   broker: GroupsBroker,
@@ -45,19 +45,19 @@ export async function listGroups(
 ): Promise<GroupPage> {
   checkInt('page_size', pageSize, 1, PAGE_SIZE_MAX);
   const page = new Page(pageToken, pageSize);
-  let looked = 0;
+  let scanned = 0;
   for (const { group, topic } of broker.cluster.state.byGroup.values()) {
     const replica = broker.replica(group);
     if (replica?.leads !== true) continue;
-    const home = topic === GROUPS_TOPIC ? homeAt(broker, group) : undefined;
+    const shard = topic === GROUPS_TOPIC ? shardAt(broker, group) : undefined;
     for (const [name, { committedAtMs, offset }] of replica.log.consumerGroups) {
-      if (topic === GROUPS_TOPIC && home === undefined) break;
-      const { state = 'Empty', memberCount = 0 } = home?.groups.get(name) ?? {};
+      if (topic === GROUPS_TOPIC && shard === undefined) break;
+      const { state = 'Empty', memberCount = 0 } = shard?.groups.get(name) ?? {};
       const lag = replica.log.countFrom(offset);
-      const found = home ? { state, memberCount } : { partitionCount: 1, lag, committedAtMs };
-      if (access.may('describeGroup', name)) page.add({ ...NOTHING, group: name, ...found });
-      looked += 1;
-      if (looked % ENTRIES_A_TURN !== 0) continue;
+      const found = shard ? { state, memberCount } : { partitionCount: 1, lag, committedAtMs };
+      if (access.may('describeGroup', name)) page.add({ ...EMPTY_SUMMARY, group: name, ...found });
+      scanned += 1;
+      if (scanned % ENTRIES_PER_ITERATION !== 0) continue;
       await new Promise<void>((resolve) => {
         broker.clock.defer(resolve);
       });
@@ -82,7 +82,7 @@ class Page {
   add(summary: GroupSummary): void {
     const { group } = summary;
     if (group <= this.#after || (this.#last !== undefined && group > this.#last)) return;
-    const known = this.#groups.get(group) ?? NOTHING;
+    const known = this.#groups.get(group) ?? EMPTY_SUMMARY;
     this.#groups.set(group, {
       group,
       state: known.state ?? summary.state,

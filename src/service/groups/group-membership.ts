@@ -3,35 +3,35 @@
  * all others refuse with `notCoordinator`.
  */
 
-import { asDefect, noLeader } from '../../broker/base/errors.js';
+import { asInternalError, noLeader } from '../../broker/base/errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import type { ConsumerGroup } from '../../groups/consumer-group.js';
+import type { ClassicGroup } from '../../groups/classic-group.js';
 import { assignedPartitions } from '../../groups/consumer-protocol.js';
 import { GROUPS_TOPIC, GROUPS_TOPIC_PARTITIONS } from '../../groups/groups-topic.js';
 import {
   type GroupDescription,
   type GroupState,
-  isRefusal,
-  type Joined,
+  isGroupRejection,
+  type JoinResult,
   type JoinRequest,
   type MemberRef,
-  type Refusal,
-  type Synced,
+  type GroupRejection,
+  type SyncResult,
   type SyncRequest,
 } from '../../groups/membership.js';
-import { type ConsumerGroupOffset, NOTE_BYTES_MAX } from '../../log/consumer-group-offset.js';
+import { type ConsumerGroupOffset, OFFSET_METADATA_BYTES_MAX } from '../../log/consumer-group-offset.js';
 import type { BrokerId } from '../../raft/types.js';
 import { asOffset } from '../../records/offset.js';
 import { utf8Size } from '../../records/utf8.js';
-import { EVERYTHING } from '../call/access.js';
+import { FULL_ACCESS } from '../call/access.js';
 import { commitOne, deleteOffsets, fetchAllOffsets, groupPartition } from './consumer-groups.js';
 import { checkName, invalid } from '../call/fields.js';
-import { groupAt, homeOf, partitionsOf } from './group-home.js';
+import { groupAt, shardOf, partitionsOf } from './coordinator-shard.js';
 import type { Call, PartitionRef } from '../call/operation.js';
 import { createTopic } from '../topics/topics.js';
 import type { GroupsBroker } from './groups-broker.js';
 
-const NOT_COORDINATOR: Refusal = { refusal: 'notCoordinator' };
+const NOT_COORDINATOR: GroupRejection = { refusal: 'notCoordinator' };
 
 export interface OfGroup {
   readonly group: string;
@@ -56,10 +56,10 @@ export async function findGroup(broker: GroupsBroker, { group }: OfGroup, call: 
 
 /** The broker that coordinates a group. @throws BellwetherError as `findGroup` */
 export async function findCoordinator(broker: GroupsBroker, request: OfGroup, call: Call): Promise<BrokerId> {
-  const home = await findGroup(broker, request, call);
-  const assignment = broker.cluster.state.partition(home.topic, home.partition);
+  const shard = await findGroup(broker, request, call);
+  const assignment = broker.cluster.state.partition(shard.topic, shard.partition);
   const leader = assignment && broker.table.leaderOf(assignment.group);
-  if (leader === undefined) throw noLeader(home);
+  if (leader === undefined) throw noLeader(shard);
   return leader.leader;
 }
 
@@ -67,41 +67,41 @@ export async function findCoordinator(broker: GroupsBroker, request: OfGroup, ca
 export function joinGroup(
   broker: GroupsBroker,
   { group, ...request }: JoinRequest & OfGroup,
-): Promise<Joined | Refusal> | Joined | Refusal {
+): Promise<JoinResult | GroupRejection> | JoinResult | GroupRejection {
   checkName('group', group);
-  const home = homeOf(broker, group);
-  return home === undefined ? NOT_COORDINATOR : groupAt(broker, home, group).join(request);
+  const shard = shardOf(broker, group);
+  return shard === undefined ? NOT_COORDINATOR : groupAt(broker, shard, group).join(request);
 }
 
 /** Resolves with what the member has, once the leader has assigned it. */
 export function syncGroup(
   broker: GroupsBroker,
   { group, ...request }: SyncRequest & OfGroup,
-): Promise<Synced | Refusal> | Synced | Refusal {
+): Promise<SyncResult | GroupRejection> | SyncResult | GroupRejection {
   const known = groupHere(broker, group);
-  return isRefusal(known) ? known : known.sync(request);
+  return isGroupRejection(known) ? known : known.sync(request);
 }
 
 /** Undefined when all is well. */
 export function heartbeatGroup(
   broker: GroupsBroker,
   { group, ...member }: MemberRef & OfGroup,
-): Refusal | undefined {
+): GroupRejection | undefined {
   const known = groupHere(broker, group);
-  return isRefusal(known) ? known : known.heartbeat(member);
+  return isGroupRejection(known) ? known : known.heartbeat(member);
 }
 
 export function leaveGroup(
   broker: GroupsBroker,
   { group, members }: OfGroup & { readonly members: readonly Omit<MemberRef, 'generation'>[] },
-): (Refusal | undefined)[] {
+): (GroupRejection | undefined)[] {
   const known = groupHere(broker, group);
-  return members.map((member) => (isRefusal(known) ? known : known.leave(member)));
+  return members.map((member) => (isGroupRejection(known) ? known : known.leave(member)));
 }
 
-function groupHere(broker: GroupsBroker, name: string): ConsumerGroup | Refusal {
-  const home = homeOf(broker, name);
-  return home === undefined ? NOT_COORDINATOR : (home.groups.get(name) ?? { refusal: 'unknownMember' });
+function groupHere(broker: GroupsBroker, name: string): ClassicGroup | GroupRejection {
+  const shard = shardOf(broker, name);
+  return shard === undefined ? NOT_COORDINATOR : (shard.groups.get(name) ?? { refusal: 'unknownMember' });
 }
 
 export interface CommitAsMemberRequest extends OfGroup {
@@ -119,16 +119,16 @@ export async function commitAsMember(
   broker: GroupsBroker,
   { group, member, offsets }: CommitAsMemberRequest,
   { timeoutMs, access }: Call,
-): Promise<Refusal | (BellwetherError | undefined)[]> {
+): Promise<GroupRejection | (BellwetherError | undefined)[]> {
   checkName('group', group);
-  const home = homeOf(broker, group);
-  if (home === undefined) return NOT_COORDINATOR;
-  const known = home.groups.get(group);
+  const shard = shardOf(broker, group);
+  if (shard === undefined) return NOT_COORDINATOR;
+  const known = shard.groups.get(group);
   const isFromOutside = member.generation < 0;
   if (known === undefined && !isFromOutside) return { refusal: 'unknownMember' };
-  const refusal = known?.refuseCommit(member);
+  const refusal = known?.validateCommit(member);
   if (refusal !== undefined) return refusal;
-  const { partition } = home;
+  const { partition } = shard;
   if (isFromOutside && partition.log.committedOffset(group) === undefined) {
     // So that the group is known to have offsets.
     await partition.commitOffset(
@@ -136,17 +136,17 @@ export async function commitAsMember(
       timeoutMs,
     );
   }
-  const settled = known?.commitBegins(member);
+  const settled = known?.trackCommit(member);
   const outcomes = await Promise.all(
     offsets.map(async (each) => {
       try {
         access.check('read', each.topic);
         // Kafka's tools put a group back to where it would begin by itself so.
-        if (each.offset < 0) return await forgotten(broker, group, each, timeoutMs);
+        if (each.offset < 0) return await clearOffset(broker, group, each, timeoutMs);
         const stored = isFromOutside ? await storedIn(broker, group, each, timeoutMs) : undefined;
         const generation = isFromOutside ? stored?.generation : member.generation;
-        if (utf8Size(each.note ?? '') > NOTE_BYTES_MAX) {
-          throw invalid('note', `must have at most ${String(NOTE_BYTES_MAX)} bytes`);
+        if (utf8Size(each.note ?? '') > OFFSET_METADATA_BYTES_MAX) {
+          throw invalid('note', `must have at most ${String(OFFSET_METADATA_BYTES_MAX)} bytes`);
         }
         // An older broker could not read its log with one; where groups are coordinated it says who their members are.
         const mayHaveNote = broker.cluster.state.featureLevel >= 2 && each.topic !== GROUPS_TOPIC;
@@ -155,7 +155,7 @@ export async function commitAsMember(
         await commitOne(broker, broker.assignment(each.topic, each.partition), commit, timeoutMs);
         return undefined;
       } catch (error) {
-        return error instanceof BellwetherError ? error : asDefect(error);
+        return error instanceof BellwetherError ? error : asInternalError(error);
       }
     }),
   );
@@ -163,7 +163,7 @@ export async function commitAsMember(
   return outcomes;
 }
 
-async function forgotten(
+async function clearOffset(
   broker: GroupsBroker,
   group: string,
   { topic, partition }: PartitionRef,
@@ -219,7 +219,7 @@ export function coordinatedGroups(
   const seen = [...names].filter((group) => access.may('describeGroup', group));
   return seen.flatMap((group) => {
     const description = describeGroup(broker, { group });
-    return description === undefined || isRefusal(description) ? [] : [{ group, description }];
+    return description === undefined || isGroupRejection(description) ? [] : [{ group, description }];
   });
 }
 
@@ -229,11 +229,11 @@ const NO_MEMBERS: GroupDescription = { state: 'Empty', protocolType: '', protoco
 export function describeGroup(
   broker: GroupsBroker,
   { group }: OfGroup,
-): GroupDescription | Refusal | undefined {
-  const home = homeOf(broker, group);
-  if (home === undefined) return NOT_COORDINATOR;
-  const known = home.groups.get(group)?.describe() ?? NO_MEMBERS;
-  const isKnown = known.members.length > 0 || home.partition.log.committedOffset(group) !== undefined;
+): GroupDescription | GroupRejection | undefined {
+  const shard = shardOf(broker, group);
+  if (shard === undefined) return NOT_COORDINATOR;
+  const known = shard.groups.get(group)?.describe() ?? NO_MEMBERS;
+  const isKnown = known.members.length > 0 || shard.partition.log.committedOffset(group) !== undefined;
   return isKnown ? known : undefined;
 }
 
@@ -254,11 +254,11 @@ export function listMembers(broker: GroupsBroker, { group }: OfGroup): GroupMemb
   checkName('group', group);
   const found = describeGroup(broker, { group });
   if (found === undefined) return { state: undefined, members: [] };
-  if (isRefusal(found)) {
-    const home = groupPartition(broker, group);
-    const assignment = broker.cluster.state.partition(home.topic, home.partition);
+  if (isGroupRejection(found)) {
+    const shard = groupPartition(broker, group);
+    const assignment = broker.cluster.state.partition(shard.topic, shard.partition);
     const leader = assignment && broker.table.leaderOf(assignment.group)?.leader;
-    if (assignment !== undefined && (leader === undefined || leader === broker.id)) throw noLeader(home);
+    if (assignment !== undefined && (leader === undefined || leader === broker.id)) throw noLeader(shard);
     return { state: undefined, members: [] };
   }
   const members = found.members.map(({ memberId, instanceId = '', clientId, clientAddress, assignment }) => {
@@ -273,25 +273,25 @@ export async function deleteGroup(
   broker: GroupsBroker,
   { group }: OfGroup,
   call: Call,
-): Promise<Refusal | boolean> {
-  const home = homeOf(broker, group);
-  if (home === undefined) return NOT_COORDINATOR;
-  const known = home.groups.get(group);
+): Promise<GroupRejection | boolean> {
+  const shard = shardOf(broker, group);
+  if (shard === undefined) return NOT_COORDINATOR;
+  const known = shard.groups.get(group);
   if (known?.isEmpty === false) return { refusal: 'nonEmpty' };
   // They go with the group, in topics that the caller does not see as well.
-  const committed = await committedOffsets(broker, { group }, { ...call, access: EVERYTHING });
+  const committed = await committedOffsets(broker, { group }, { ...call, access: FULL_ACCESS });
   const partitions: PartitionRef[] = committed.map(({ topic, partition }) => ({ topic, partition }));
-  const { topic, partition } = home.partition.assignment;
-  if (home.partition.log.committedOffset(group) !== undefined) partitions.push({ topic, partition });
-  for (let from = 0; from < partitions.length; from += PARTITIONS_AT_ONCE) {
+  const { topic, partition } = shard.partition.assignment;
+  if (shard.partition.log.committedOffset(group) !== undefined) partitions.push({ topic, partition });
+  for (let from = 0; from < partitions.length; from += DELETE_BATCH_PARTITIONS) {
     await deleteOffsets(
       broker,
-      { group, partitions: partitions.slice(from, from + PARTITIONS_AT_ONCE) },
+      { group, partitions: partitions.slice(from, from + DELETE_BATCH_PARTITIONS) },
       call,
     );
   }
-  home.groups.delete(group);
+  shard.groups.delete(group);
   return partitions.length > 0;
 }
 
-const PARTITIONS_AT_ONCE = 1_000;
+const DELETE_BATCH_PARTITIONS = 1_000;

@@ -3,17 +3,17 @@
  * that members come or go: then it opens the next stream for the next share. A member whose stream breaks is gone at once.
  */
 
-import { asDefect } from '../../broker/base/errors.js';
+import { asInternalError } from '../../broker/base/errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import type { ConsumerGroup } from '../../groups/consumer-group.js';
+import type { ClassicGroup } from '../../groups/classic-group.js';
 import {
-  isRefusal,
-  type Joined,
+  isGroupRejection,
+  type JoinResult,
   type JoinedMember,
   type Presence,
-  type Refusal,
+  type GroupRejection,
 } from '../../groups/membership.js';
-import { shareOut } from '../../groups/share-out.js';
+import { assign } from '../../groups/assignor.js';
 import {
   assignedPartitions,
   encodeAssignment,
@@ -22,20 +22,20 @@ import {
 } from '../../groups/consumer-protocol.js';
 import { checkCount, checkName, checkTopicName, invalid } from '../call/fields.js';
 import { groupPartition } from './consumer-groups.js';
-import { groupAt, homeOf, partitionsOf } from './group-home.js';
+import { groupAt, shardOf, partitionsOf } from './coordinator-shard.js';
 import type { Call, Caller, PartitionRef } from '../call/operation.js';
 import type { GroupsBroker } from './groups-broker.js';
 
 const TOPICS_MAX = 1_000;
 /** How long a member may take to come back for its next share: what it is at must be done until then. */
-const RETURN_MS_MAX = 30_000;
+const REJOIN_TIMEOUT_MS = 30_000;
 /** Pause between two looks whether the topics have more partitions. */
-const LOOK_MS = 1_000;
+const METADATA_CHECK_INTERVAL_MS = 1_000;
 /** Kafka's clients speak of themselves as consumers: the two kinds share partitions out in different ways. */
 const PROTOCOL_TYPE = 'bellwether';
 const PROTOCOL = 'even';
 
-export interface Share {
+export interface MemberAssignment {
   readonly generation: number;
   readonly partitions: readonly PartitionRef[];
 }
@@ -49,7 +49,7 @@ export interface GroupStreamRequest {
   readonly member: {
     /** The name with which it comes back. */
     named(memberId: string): void;
-    assigned(share: Share): void;
+    assigned(assignment: MemberAssignment): void;
     /** It is to come back for the next share, and is waited for while its stream is open. */
     sentAway(): void;
     /** Without an error it is no member any more, and may come back as a new one. */
@@ -61,20 +61,20 @@ export interface GroupStreamRequest {
 export function openGroupStream(
   broker: GroupsBroker,
   request: GroupStreamRequest,
-  { caller, whenRefused }: Call,
+  { caller, onAccessRevoked }: Call,
 ): () => void {
   const { group: name, topics } = request;
   checkName('group', name);
   checkCount('topics', topics, 0, TOPICS_MAX);
   topics.forEach(checkTopicName);
-  const home = homeOf(broker, name);
-  if (home === undefined) {
+  const shard = shardOf(broker, name);
+  if (shard === undefined) {
     const ref = groupPartition(broker, name);
-    throw broker.elsewhere(broker.assignment(ref.topic, ref.partition).group, ref);
+    throw broker.notLeaderError(broker.assignment(ref.topic, ref.partition).group, ref);
   }
-  const stream = new GroupStream(broker, groupAt(broker, home, name), request, caller);
+  const stream = new GroupStream(broker, groupAt(broker, shard, name), request, caller);
   void stream.follow();
-  const forget = whenRefused((error) => {
+  const forget = onAccessRevoked((error) => {
     stream.lost();
     request.member.end(error);
   });
@@ -86,19 +86,19 @@ export function openGroupStream(
 
 class GroupStream {
   readonly #broker: GroupsBroker;
-  readonly #group: ConsumerGroup;
+  readonly #group: ClassicGroup;
   readonly #request: GroupStreamRequest;
   readonly #caller: Caller;
   readonly #presence: Presence = {
-    isThere: () => this.#isOpen,
-    sentAway: () => this.#sendAway(),
-    dismissed: () => this.#end(),
+    isConnected: () => this.#isOpen,
+    rejoinRequested: () => this.#sendAway(),
+    evicted: () => this.#end(),
   };
   #memberId: string;
   #isOpen = true;
   #isSentAway = false;
 
-  constructor(broker: GroupsBroker, group: ConsumerGroup, request: GroupStreamRequest, caller: Caller) {
+  constructor(broker: GroupsBroker, group: ClassicGroup, request: GroupStreamRequest, caller: Caller) {
     this.#broker = broker;
     this.#group = group;
     this.#request = request;
@@ -112,7 +112,7 @@ class GroupStream {
       const joined = await this.#joined();
       if (joined !== undefined) await this.#assign(joined);
     } catch (error) {
-      this.#end(error instanceof BellwetherError ? error : asDefect(error));
+      this.#end(error instanceof BellwetherError ? error : asInternalError(error));
     }
   }
 
@@ -136,54 +136,54 @@ class GroupStream {
   }
 
   /** Undefined when the member has gone meanwhile. */
-  async #joined(): Promise<Joined | undefined> {
+  async #joined(): Promise<JoinResult | undefined> {
     const { group, member } = this.#request;
     if (this.#memberId !== '') member.named(this.#memberId);
     let joined = await this.#join();
     // A new member, and one that the coordinator has forgotten, is told its name before it joins with it.
-    for (; isRefusal(joined); joined = await this.#join()) {
+    for (; isGroupRejection(joined); joined = await this.#join()) {
       if (!this.#isOpen) return undefined;
       const { refusal, memberId = '' } = joined;
-      if (refusal !== 'unknownMember' && refusal !== 'memberIdRequired') throw refused(group, refusal);
+      if (refusal !== 'unknownMember' && refusal !== 'memberIdRequired') throw joinError(group, refusal);
       this.#memberId = memberId;
       if (memberId !== '') member.named(memberId);
     }
     return joined;
   }
 
-  async #join(): Promise<Joined | Refusal> {
+  async #join(): Promise<JoinResult | GroupRejection> {
     return this.#group.join({
       memberId: this.#memberId,
       clientId: '',
       clientAddress: this.#caller.address,
       protocolType: PROTOCOL_TYPE,
       protocols: [{ name: PROTOCOL, metadata: encodeSubscription(this.#request.topics) }],
-      sessionTimeoutMs: RETURN_MS_MAX,
-      rebalanceTimeoutMs: RETURN_MS_MAX,
+      sessionTimeoutMs: REJOIN_TIMEOUT_MS,
+      rebalanceTimeoutMs: REJOIN_TIMEOUT_MS,
       takesId: true,
       mayKeepAssignment: false,
       presence: this.#presence,
     });
   }
 
-  async #assign(joined: Joined): Promise<void> {
+  async #assign(joined: JoinResult): Promise<void> {
     const isLeader = joined.leader === joined.memberId;
-    const shared = isLeader ? sharesOf(this.#broker, joined.members) : undefined;
+    const shared = isLeader ? computeAssignments(this.#broker, joined.members) : undefined;
     const synced = await this.#group.sync({ ...joined, assignments: shared?.assignments ?? [] });
-    if (isRefusal(synced)) {
+    if (isGroupRejection(synced)) {
       this.#sendAway();
       return;
     }
     const partitions = assignedPartitions(synced.assignment);
     if (this.#isOpen) this.#request.member.assigned({ generation: joined.generation, partitions });
-    if (shared !== undefined) this.#lookForMore(shared.topics, shared.extent);
+    if (shared !== undefined) this.#watchTopics(shared.topics, shared.extent);
   }
 
   /** When the topics are not what was shared out, the leader comes back, and all with it. */
-  #lookForMore(topics: readonly string[], extent: string): void {
-    this.#broker.clock.schedule(LOOK_MS, () => {
+  #watchTopics(topics: readonly string[], extent: string): void {
+    this.#broker.clock.schedule(METADATA_CHECK_INTERVAL_MS, () => {
       if (!this.#isOpen || this.#isSentAway) return;
-      if (extentOf(this.#broker, topics) === extent) this.#lookForMore(topics, extent);
+      if (extentOf(this.#broker, topics) === extent) this.#watchTopics(topics, extent);
       else this.#sendAway();
     });
   }
@@ -196,11 +196,14 @@ function extentOf({ cluster: { state } }: GroupsBroker, topics: readonly string[
 }
 
 /** The topics that any member wants, and what each member gets of them. */
-function sharesOf(broker: GroupsBroker, members: readonly JoinedMember[]) {
-  const wishers = members.map(({ memberId, metadata }) => ({ memberId, topics: subscribedTopics(metadata) }));
-  const topics = [...new Set(wishers.flatMap((wisher) => wisher.topics))].sort();
+function computeAssignments(broker: GroupsBroker, members: readonly JoinedMember[]) {
+  const subscriptions = members.map(({ memberId, metadata }) => ({
+    memberId,
+    topics: subscribedTopics(metadata),
+  }));
+  const topics = [...new Set(subscriptions.flatMap((subscription) => subscription.topics))].sort();
   const extent = extentOf(broker, topics);
-  const shared = shareOut(wishers, partitionsOf(broker, topics));
+  const shared = assign(subscriptions, partitionsOf(broker, topics));
   const assignments = [...shared].map(([memberId, partitions]) => ({
     memberId,
     assignment: encodeAssignment(partitions),
@@ -208,7 +211,7 @@ function sharesOf(broker: GroupsBroker, members: readonly JoinedMember[]) {
   return { topics, extent, assignments };
 }
 
-function refused(group: string, refusal: string): BellwetherError {
+function joinError(group: string, refusal: string): BellwetherError {
   if (refusal === 'inconsistentProtocol') {
     return invalid(
       'group',

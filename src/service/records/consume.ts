@@ -9,7 +9,7 @@ import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { PartitionAssignment } from '../../cluster/cluster-types.js';
 import type { ClientStream, ClientStreams } from '../admission/client-streams.js';
 import type { Access } from '../call/access.js';
-import { bytesOf } from '../call/pace.js';
+import { bytesOf } from '../call/throttle.js';
 import { checkInt, checkOffset, checkPartitionRef } from '../call/fields.js';
 import { assignmentOf, confirmedReplica } from '../call/leader-replica.js';
 import type { Call, PartitionRef } from '../call/operation.js';
@@ -54,7 +54,7 @@ export interface ConsumeSink {
 /**
  * Location of the partition's leader: this broker ('here'), another broker ('elsewhere') or unknown ('nowhere').
  */
-type Standing = 'here' | 'elsewhere' | 'nowhere';
+type LeaderLocation = 'here' | 'elsewhere' | 'nowhere';
 
 /**
  * Runs a consume stream. Resolves when the stream reaches its end offset or the client disconnects.
@@ -65,7 +65,7 @@ type Standing = 'here' | 'elsewhere' | 'nowhere';
 export async function consume(
   broker: RecordsBroker,
   request: ConsumeRequest,
-  { access, clientState: { streams }, whenRefused }: Call,
+  { access, clientState: { streams }, onAccessRevoked }: Call,
 ): Promise<void> {
   const { start, endOffset, bytesMax, sink } = request;
   checkPartitionRef(request);
@@ -74,9 +74,9 @@ export async function consume(
   checkOffset('end_offset', endOffset);
   checkInt('max_bytes', bytesMax, 1, LIMITS.fetchBytesMax);
   const reader = new Reader(broker, streams, request, assignmentOf(broker, request), access);
-  const leave = streams.consume.add(reader);
+  const unregister = streams.consume.add(reader);
   const unwatch = reader.watch();
-  const forget = whenRefused((error) => reader.stop(error));
+  const unsubscribe = onAccessRevoked((error) => reader.stop(error));
   sink.onChange(() => {
     reader.wake();
   });
@@ -84,9 +84,9 @@ export async function consume(
     await reader.run(sink);
   } finally {
     unwatch();
-    forget();
-    leave();
-    streams.consumeRoom.leave(reader);
+    unsubscribe();
+    unregister();
+    streams.consumeBudget.release(reader);
   }
 }
 
@@ -96,8 +96,8 @@ class Reader implements ClientStream {
   readonly #request: ConsumeRequest;
   readonly #assignment: PartitionAssignment;
   readonly #access: Access;
-  #over: BellwetherError | undefined;
-  #standing: Standing;
+  #closeError: BellwetherError | undefined;
+  #leaderLocation: LeaderLocation;
   /** Whether `wake` has been called since the last wait ended. */
   #isWoken = false;
   #wake: (() => void) | undefined;
@@ -114,11 +114,11 @@ class Reader implements ClientStream {
     this.#streams = streams;
     this.#request = request;
     this.#assignment = assignment;
-    this.#standing = this.#look();
+    this.#leaderLocation = this.#locateLeader();
   }
 
   stop(error: BellwetherError): void {
-    this.#over ??= error;
+    this.#closeError ??= error;
     this.wake();
   }
 
@@ -134,9 +134,9 @@ class Reader implements ClientStream {
   /** Wakes the reader whenever the leader's location changes. Returns a function that stops watching. */
   watch(): () => void {
     return this.#broker.table.watch(this.#assignment.group, () => {
-      const standing = this.#look();
-      if (standing === this.#standing) return;
-      this.#standing = standing;
+      const location = this.#locateLeader();
+      if (location === this.#leaderLocation) return;
+      this.#leaderLocation = location;
       this.wake();
     });
   }
@@ -152,32 +152,32 @@ class Reader implements ClientStream {
     const topicId = this.#broker.cluster.state.topicId(this.#request.topic);
     sink.send({ batches: [], highWatermark, logStartOffset }, offset, end, topicId);
     while (!sink.isClosed && offset < end) {
-      if (this.#over !== undefined) throw this.#over;
+      if (this.#closeError !== undefined) throw this.#closeError;
       this.#broker.checkServing();
       replica = this.#replica();
       if (sink.isFull) {
-        await this.#woken();
+        await this.#waitForWakeup();
         continue;
       }
-      const delayMs = this.#access.pace.delayMs('read');
+      const delayMs = this.#access.throttle.delayMs('read');
       if (delayMs > 0) {
         const cancel = this.#broker.clock.schedule(delayMs, () => this.wake());
-        await this.#woken();
+        await this.#waitForWakeup();
         cancel();
         continue;
       }
-      const { consumeRoom: room } = this.#streams;
-      if (!room.enter(this)) {
-        await this.#woken();
+      const { consumeBudget: budget } = this.#streams;
+      if (!budget.tryAcquire(this)) {
+        await this.#waitForWakeup();
         continue;
       }
       const fetched = await replica.fetch(offset, this.#bytesMax());
       const bytes = bytesOf(fetched);
-      room.holds(this, bytes);
-      this.#broker.metrics.topics.read(this.#request.topic, bytes);
-      this.#access.pace.moved('read', bytes);
+      budget.completeRead(this, bytes);
+      this.#broker.metrics.topics.recordFetch(this.#request.topic, bytes);
+      this.#access.throttle.record('read', bytes);
       if (fetched.batches.length > 0) offset = sink.send(fetched, offset, end);
-      else await this.#more(replica, offset);
+      else await this.#waitForRecords(replica, offset);
     }
   }
 
@@ -210,13 +210,13 @@ class Reader implements ClientStream {
     const replica = this.#broker.replica(group);
     // The replica is looked up by Raft group ID, so the stream does not continue on a topic that was recreated with
     // the same name.
-    if (replica === undefined || (!allowFollower && this.#look() === 'elsewhere')) {
-      throw this.#broker.elsewhere(group, { topic, partition });
+    if (replica === undefined || (!allowFollower && this.#locateLeader() === 'elsewhere')) {
+      throw this.#broker.notLeaderError(group, { topic, partition });
     }
     return replica;
   }
 
-  #look(): Standing {
+  #locateLeader(): LeaderLocation {
     const { group } = this.#assignment;
     const leader = this.#broker.table.leaderOf(group);
     if (leader === undefined) return this.#broker.replica(group)?.leads === true ? 'here' : 'nowhere';
@@ -229,11 +229,15 @@ class Reader implements ClientStream {
    */
   #bytesMax(): number {
     const share = Math.floor(LIMITS.consumeBytesMax / this.#streams.consume.count);
-    return Math.min(this.#request.bytesMax ?? LIMITS.fetchBytesDefault, share, this.#access.pace.bytesMax);
+    return Math.min(
+      this.#request.bytesMax ?? LIMITS.fetchBytesDefault,
+      share,
+      this.#access.throttle.bytesMax,
+    );
   }
 
   /** Waits until a record may be available at `offset`, or until the reader is woken for another reason. */
-  async #more(replica: PartitionHost, offset: number): Promise<void> {
+  async #waitForRecords(replica: PartitionHost, offset: number): Promise<void> {
     if (offset < replica.log.highWatermark) {
       // The log changed during the read. Yield to the event loop and then retry.
       await new Promise<void>((resolve) => {
@@ -245,7 +249,7 @@ class Reader implements ClientStream {
       this.wake();
     });
     try {
-      await this.#woken();
+      await this.#waitForWakeup();
     } finally {
       stop();
     }
@@ -255,15 +259,15 @@ class Reader implements ClientStream {
    * Waits until the reader is woken. If no leader is known for `leaderWaitMsMax`, ends the stream so that the
    * client tries another broker.
    */
-  async #woken(): Promise<void> {
+  async #waitForWakeup(): Promise<void> {
     const { clock } = this.#broker;
     const { topic, partition, allowFollower } = this.#request;
     if (!this.#isWoken) {
-      const isLost = !allowFollower && this.#look() === 'nowhere';
-      const giveUp = (): void => {
-        this.stop(this.#broker.elsewhere(this.#assignment.group, { topic, partition }));
+      const isLeaderless = !allowFollower && this.#locateLeader() === 'nowhere';
+      const abort = (): void => {
+        this.stop(this.#broker.notLeaderError(this.#assignment.group, { topic, partition }));
       };
-      const cancel = isLost ? clock.schedule(LIMITS.leaderWaitMsMax, giveUp) : undefined;
+      const cancel = isLeaderless ? clock.schedule(LIMITS.leaderWaitMsMax, abort) : undefined;
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });

@@ -4,7 +4,7 @@
  */
 
 import type { Fetched, PartitionHost } from '../../broker/partition/partition-host.js';
-import { asDefect } from '../../broker/base/errors.js';
+import { asInternalError } from '../../broker/base/errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { BATCH_BYTES_MAX } from '../../base/limits.js';
 import { asOffset } from '../../records/offset.js';
@@ -12,12 +12,12 @@ import type { Access } from '../call/access.js';
 import { checkPartitionRef } from '../call/fields.js';
 import { leaderReplica } from '../call/leader-replica.js';
 import type { Call, PartitionRef } from '../call/operation.js';
-import { bytesOf, paced } from '../call/pace.js';
+import { bytesOf, applyThrottle } from '../call/throttle.js';
 import { nameOf } from '../topics/topic-lookup.js';
 import type { RecordsBroker } from './records-broker.js';
 
 /** Maximum time that a Kafka fetch waits for memory budget before it returns an empty response. */
-const FETCH_ROOM_WAIT_MS = 5_000;
+const FETCH_BUDGET_WAIT_MS = 5_000;
 
 /** A partition to fetch. If the topic is identified only by its ID, `topic` is empty. */
 export interface FetchedPartition extends PartitionRef {
@@ -57,7 +57,7 @@ export async function fetchPartitions(
   readonly throttleMs: number;
 }> {
   const { signal, access } = call;
-  const timeoutMs = await paced(broker, 'read', call);
+  const timeoutMs = await applyThrottle(broker, 'read', call);
   const { state } = broker.cluster;
   const partitions = wanted.map((each) =>
     each.topic === '' ? { ...each, topic: state.topicById(each.topicId ?? '') ?? '' } : each,
@@ -66,30 +66,35 @@ export async function fetchPartitions(
   const deadlineMs = broker.clock.monotonicMs() + Math.min(waitMs, timeoutMs);
   for (;;) {
     const leftMs = deadlineMs - broker.clock.monotonicMs();
-    if (leftMs <= 0 || signal?.aborted === true || isEnough(replicaAt, partitions, bytesMin)) break;
-    await somethingNew(broker, partitions, leftMs, signal);
+    if (leftMs <= 0 || signal?.aborted === true || canComplete(replicaAt, partitions, bytesMin)) break;
+    await waitForChange(broker, partitions, leftMs, signal);
   }
-  const { fetchRoom } = call.clientState.streams;
-  const atOnce = Math.min(bytesMax, access.pace.bytesMax, fetchRoom.shareBytes);
-  const wantedBytes = Math.min(bytesToRead(replicaAt, partitions), Math.max(atOnce, BATCH_BYTES_MAX));
-  const isOwing = access.pace.delayMs('read') > 0;
-  const lease = isOwing ? undefined : await fetchRoom.enter(wantedBytes, FETCH_ROOM_WAIT_MS, signal);
+  const { fetchBudget } = call.clientState.streams;
+  const responseBytesMax = Math.min(bytesMax, access.throttle.bytesMax, fetchBudget.bytesPerFetchMax);
+  const wantedBytes = Math.min(
+    bytesToRead(replicaAt, partitions),
+    Math.max(responseBytesMax, BATCH_BYTES_MAX),
+  );
+  const isThrottled = access.throttle.delayMs('read') > 0;
+  const lease = isThrottled
+    ? undefined
+    : await fetchBudget.acquire(wantedBytes, FETCH_BUDGET_WAIT_MS, signal);
   const outcomes: FetchOutcome[] = [];
   let readBytes = 0;
   for (const partition of partitions) {
     // A client that is over its quota or obtained no memory budget receives the partition offsets but no records.
-    const leftBytes = lease === undefined ? 0 : atOnce - readBytes;
+    const leftBytes = lease === undefined ? 0 : responseBytesMax - readBytes;
     const isFirst = lease !== undefined && readBytes === 0;
     const outcome = await read(replicaAt, partition, leftBytes, isFirst, timeoutMs);
     outcomes.push(outcome);
     if (outcome instanceof BellwetherError) continue;
     const bytes = bytesOf(outcome);
-    access.pace.moved('read', bytes);
+    access.throttle.record('read', bytes);
     readBytes += bytes;
-    broker.metrics.topics.read(partition.topic, bytes);
+    broker.metrics.topics.recordFetch(partition.topic, bytes);
   }
-  lease?.holds(readBytes, call.onDelivered);
-  return { outcomes, throttleMs: Math.ceil(access.pace.delayMs('read')) };
+  lease?.retain(readBytes, call.onDelivered);
+  return { outcomes, throttleMs: Math.ceil(access.throttle.delayMs('read')) };
 }
 
 /**
@@ -115,7 +120,11 @@ function replicaOf(broker: RecordsBroker, partition: FetchedPartition, access: A
 /**
  * Returns whether the fetch can complete now, because `bytesMin` bytes are available or a partition has an error.
  */
-function isEnough(replicaAt: ReplicaAt, partitions: readonly FetchedPartition[], bytesMin: number): boolean {
+function canComplete(
+  replicaAt: ReplicaAt,
+  partitions: readonly FetchedPartition[],
+  bytesMin: number,
+): boolean {
   let bytes = 0;
   for (const partition of partitions) {
     try {
@@ -137,8 +146,8 @@ function bytesToRead(replicaAt: ReplicaAt, partitions: readonly FetchedPartition
   let bytes = 0;
   for (const partition of partitions) {
     try {
-      const there = replicaAt(partition).log.bytesFrom(asOffset(partition.offset));
-      bytes += Math.min(there, Math.max(partition.bytesMax, BATCH_BYTES_MAX));
+      const availableBytes = replicaAt(partition).log.bytesFrom(asOffset(partition.offset));
+      bytes += Math.min(availableBytes, Math.max(partition.bytesMax, BATCH_BYTES_MAX));
     } catch {
       // Ignore the error here, because `read` reports it to the client.
     }
@@ -147,7 +156,7 @@ function bytesToRead(replicaAt: ReplicaAt, partitions: readonly FetchedPartition
 }
 
 /** Resolves when any of the partitions commits new records or may have changed its leader, or after `waitMs`. */
-function somethingNew(
+function waitForChange(
   broker: RecordsBroker,
   partitions: readonly FetchedPartition[],
   waitMs: number,
@@ -188,7 +197,7 @@ async function read(
     const fetched = await replica.fetch(partition.offset, bytesMax);
     return isFirst ? fetched : { ...fetched, batches: within(fetched.batches, leftBytes) };
   } catch (error) {
-    return error instanceof BellwetherError ? error : asDefect(error);
+    return error instanceof BellwetherError ? error : asInternalError(error);
   }
 }
 

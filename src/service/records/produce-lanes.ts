@@ -5,9 +5,9 @@
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { WriteTimes } from '../../metrics/write-phases.js';
-import { appendBatch, noteAcknowledged, type ProduceRequest } from './records.js';
+import { appendBatch, recordAcknowledgement, type ProduceRequest } from './records.js';
 import type { Produced } from '../../broker/partition/partition-host.js';
-import { asDefect } from '../../broker/base/errors.js';
+import { asInternalError } from '../../broker/base/errors.js';
 import type { ClientState } from '../admission/client-state.js';
 import type { RecordsBroker } from './records-broker.js';
 
@@ -40,7 +40,7 @@ interface Write extends LaneRequest {
 interface Lane {
   readonly key: string;
   /** Writes that are awaiting a response, oldest first. */
-  readonly unanswered: Write[];
+  readonly inFlight: Write[];
   /** The in-flight writes that have not been submitted to the log yet. */
   readonly waiting: Write[];
   /** Whether a write is being appended. Later writes must wait so that they are not reordered. */
@@ -51,7 +51,7 @@ interface Lane {
 export class ProduceLanes {
   readonly #broker: RecordsBroker;
   readonly #clientState: ClientState;
-  readonly #answer: (id: number, outcome: ProduceOutcome) => void;
+  readonly #respond: (id: number, outcome: ProduceOutcome) => void;
   readonly #lanes = new Map<string, Lane>();
   #requests = 0;
   #bytes = 0;
@@ -60,15 +60,15 @@ export class ProduceLanes {
   constructor(
     broker: RecordsBroker,
     clientState: ClientState,
-    answer: (id: number, outcome: ProduceOutcome) => void,
+    respond: (id: number, outcome: ProduceOutcome) => void,
   ) {
     this.#broker = broker;
     this.#clientState = clientState;
-    this.#answer = answer;
+    this.#respond = respond;
   }
 
   /** Number of writes that are awaiting a response. */
-  get unanswered(): number {
+  get inFlight(): number {
     return this.#requests;
   }
 
@@ -81,17 +81,17 @@ export class ProduceLanes {
    * Queues a write. If `rejection` is given, the write is not appended, and that error is sent as its response in
    * request order.
    */
-  take(taken: LaneRequest, refusal?: BellwetherError): void {
-    const { topic, partition, batch } = taken.request;
+  enqueue(laneRequest: LaneRequest, rejection?: BellwetherError): void {
+    const { topic, partition, batch } = laneRequest.request;
     const lane = this.#lane(`${topic}/${String(partition)}`);
     const nowMs = this.#broker.clock.monotonicMs();
-    const deadlineMs = nowMs + taken.timeoutMs;
-    const write: Write = { deadlineMs, times: new WriteTimes(nowMs), outcome: undefined, ...taken };
+    const deadlineMs = nowMs + laneRequest.timeoutMs;
+    const write: Write = { deadlineMs, times: new WriteTimes(nowMs), outcome: undefined, ...laneRequest };
     this.#requests += 1;
     this.#bytes += batch.length;
-    lane.unanswered.push(write);
-    if (refusal !== undefined) {
-      this.#settle(lane, write, refusal);
+    lane.inFlight.push(write);
+    if (rejection !== undefined) {
+      this.#settle(lane, write, rejection);
       return;
     }
     lane.waiting.push(write);
@@ -101,7 +101,7 @@ export class ProduceLanes {
   #lane(key: string): Lane {
     const known = this.#lanes.get(key);
     if (known !== undefined) return known;
-    const lane: Lane = { key, unanswered: [], waiting: [], isBusy: false, isAdvancing: false };
+    const lane: Lane = { key, inFlight: [], waiting: [], isBusy: false, isAdvancing: false };
     this.#lanes.set(key, lane);
     return lane;
   }
@@ -140,8 +140,11 @@ export class ProduceLanes {
       try {
         return await appendBatch(this.#broker, this.#clientState, request, leftMs, times, appended);
       } catch (error) {
-        if (!(error instanceof BellwetherError)) return asDefect(error);
-        if (error.reason !== 'UNCOMMITTED_BYTES_EXCEEDED' || !(await this.#room(request, deadlineMs))) {
+        if (!(error instanceof BellwetherError)) return asInternalError(error);
+        if (
+          error.reason !== 'UNCOMMITTED_BYTES_EXCEEDED' ||
+          !(await this.#waitForCommit(request, deadlineMs))
+        ) {
           return error;
         }
       }
@@ -149,7 +152,7 @@ export class ProduceLanes {
   }
 
   /** Waits until the partition commits more entries. Returns false if the deadline passes first. */
-  async #room({ topic, partition }: ProduceRequest, deadlineMs: number): Promise<boolean> {
+  async #waitForCommit({ topic, partition }: ProduceRequest, deadlineMs: number): Promise<boolean> {
     const { clock, cluster } = this.#broker;
     const assignment = cluster.state.partition(topic, partition);
     const log = assignment && this.#broker.replica(assignment.group);
@@ -161,19 +164,19 @@ export class ProduceLanes {
   #settle(lane: Lane, write: Write, outcome: ProduceOutcome): void {
     write.outcome = outcome;
     for (;;) {
-      const first = lane.unanswered[0];
+      const first = lane.inFlight[0];
       if (first?.outcome === undefined) break;
-      lane.unanswered.shift();
+      lane.inFlight.shift();
       this.#requests -= 1;
       this.#bytes -= first.request.batch.length;
-      this.#answer(first.id, first.outcome);
-      this.#note(first, first.outcome);
+      this.#respond(first.id, first.outcome);
+      this.#recordMetrics(first, first.outcome);
     }
-    if (lane.unanswered.length === 0) this.#lanes.delete(lane.key);
+    if (lane.inFlight.length === 0) this.#lanes.delete(lane.key);
   }
-  #note({ request, times }: Write, outcome: ProduceOutcome): void {
+  #recordMetrics({ request, times }: Write, outcome: ProduceOutcome): void {
     const { metrics } = this.#broker;
-    if (outcome instanceof BellwetherError) metrics.refusals.of({ reason: outcome.reason }).add();
-    else noteAcknowledged(this.#broker, request, times, outcome);
+    if (outcome instanceof BellwetherError) metrics.requestErrors.of({ reason: outcome.reason }).add();
+    else recordAcknowledgement(this.#broker, request, times, outcome);
   }
 }

@@ -4,7 +4,7 @@
  */
 
 import type { ClientStream } from '../admission/client-streams.js';
-import { asDefect } from '../../broker/base/errors.js';
+import { asInternalError } from '../../broker/base/errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Access } from '../call/access.js';
 import type { Call } from '../call/operation.js';
@@ -13,13 +13,13 @@ import type { ClientState } from '../admission/client-state.js';
 import type { RecordsBroker } from './records-broker.js';
 
 /** During shutdown, the time that a produce stream must be idle before the broker closes it. */
-const STREAM_QUIET_MS = 50;
+const SHUTDOWN_IDLE_MS = 50;
 
 /** The transport's interface to the client of a produce stream. */
 export interface ProducingClient {
   /** Whether the response buffer is full because the client is not reading. */
   readonly isFull: boolean;
-  answer(id: number, outcome: ProduceOutcome): void;
+  respond(id: number, outcome: ProduceOutcome): void;
   /** Stops passing requests to `enqueue` until `resume` is called. */
   pause(): void;
   resume(): void;
@@ -34,14 +34,14 @@ export interface ProducingClient {
 export function openProduceStream(
   broker: RecordsBroker,
   client: ProducingClient,
-  { access, clientState, whenRefused }: Call,
+  { access, clientState, onAccessRevoked }: Call,
 ): ProduceStream {
   const stream = new ProduceStream(broker, clientState, client, access);
-  const leave = clientState.streams.produce.add(stream);
-  const forget = whenRefused((error) => stream.refuse(error));
+  const unregister = clientState.streams.produce.add(stream);
+  const unsubscribe = onAccessRevoked((error) => stream.revoke(error));
   stream.onEnded(() => {
-    forget();
-    leave();
+    unsubscribe();
+    unregister();
   });
   return stream;
 }
@@ -52,58 +52,58 @@ class ProduceStream implements ClientStream {
   readonly #access: Access;
   readonly #lanes: ProduceLanes;
   /** Removes the stream from the broker's open streams. */
-  #leave: () => void = () => undefined;
+  #unregister: () => void = () => undefined;
   #isPaused = false;
-  #isSlowed = false;
+  #isThrottled = false;
   #isHalfClosed = false;
   /** The error to close the stream with. Set when the broker starts shutting down. */
   #stopping: BellwetherError | undefined;
   /** Whether no request has arrived since the last idle check during shutdown. */
-  #isQuiet = false;
+  #isIdle = false;
   /** The authorization error, set when the client loses its permission to write. */
-  #refused: BellwetherError | undefined;
+  #accessError: BellwetherError | undefined;
 
   constructor(broker: RecordsBroker, clientState: ClientState, client: ProducingClient, access: Access) {
     this.#broker = broker;
     this.#access = access;
     this.#client = client;
     this.#lanes = new ProduceLanes(broker, clientState, (id, outcome) => {
-      client.answer(id, outcome);
-      this.pace();
-      if (this.#isHalfClosed || this.#refused !== undefined) this.#endWhenAnswered();
+      client.respond(id, outcome);
+      this.updateFlowControl();
+      if (this.#isHalfClosed || this.#accessError !== undefined) this.#closeWhenDrained();
     });
   }
 
-  onEnded(leave: () => void): void {
-    this.#leave = leave;
+  onEnded(unregister: () => void): void {
+    this.#unregister = unregister;
   }
 
   /**
    * Queues a write. If `rejection` is given, the write is not appended, and that error is sent as its response in
    * request order.
    */
-  take(write: LaneRequest, refusal?: BellwetherError): void {
-    this.#isQuiet = false;
-    this.#lanes.take(write, refusal ?? this.#refusalOf(write));
-    this.#access.pace.moved('write', write.request.batch.length);
-    this.#slowDown();
-    this.pace();
+  enqueue(write: LaneRequest, rejection?: BellwetherError): void {
+    this.#isIdle = false;
+    this.#lanes.enqueue(write, rejection ?? this.#rejectionFor(write));
+    this.#access.throttle.record('write', write.request.batch.length);
+    this.#throttle();
+    this.updateFlowControl();
   }
 
   /** Time that the client should wait before its next request because of its quota. */
   get throttleMs(): number {
-    return Math.ceil(this.#access.pace.delayMs('write'));
+    return Math.ceil(this.#access.throttle.delayMs('write'));
   }
 
   /** Pauses reading from the stream while the client is over its quota. */
-  #slowDown(): void {
-    const delayMs = this.#isSlowed ? 0 : this.#access.pace.delayMs('write');
+  #throttle(): void {
+    const delayMs = this.#isThrottled ? 0 : this.#access.throttle.delayMs('write');
     if (delayMs === 0) return;
-    this.#isSlowed = true;
+    this.#isThrottled = true;
     this.#broker.clock.schedule(delayMs, () => {
-      this.#isSlowed = false;
-      this.#slowDown();
-      this.pace();
+      this.#isThrottled = false;
+      this.#throttle();
+      this.updateFlowControl();
     });
   }
 
@@ -111,9 +111,9 @@ class ProduceStream implements ClientStream {
    * Pauses or resumes reading from the stream. Reading is paused while too many writes are in flight, the response
    * buffer is full, or the client is throttled or no longer authorized.
    */
-  pace(): void {
-    const isHeldUp = this.#isSlowed || this.#refused !== undefined;
-    const isFull = this.#lanes.isFull || this.#client.isFull || isHeldUp;
+  updateFlowControl(): void {
+    const isBlocked = this.#isThrottled || this.#accessError !== undefined;
+    const isFull = this.#lanes.isFull || this.#client.isFull || isBlocked;
     if (isFull === this.#isPaused) return;
     this.#isPaused = isFull;
     if (isFull) this.#client.pause();
@@ -123,24 +123,24 @@ class ProduceStream implements ClientStream {
   /** Called when the client has finished sending. Closes the stream after all responses have been sent. */
   halfClosed(): void {
     this.#isHalfClosed = true;
-    this.#endWhenAnswered();
+    this.#closeWhenDrained();
   }
 
   /** Stops reading requests, and closes the stream with `error` after responding to the accepted ones. */
-  refuse(error: BellwetherError): void {
-    this.#refused = error;
-    this.pace();
-    this.#endWhenAnswered();
+  revoke(error: BellwetherError): void {
+    this.#accessError = error;
+    this.updateFlowControl();
+    this.#closeWhenDrained();
   }
 
   /** Called when the client has disconnected. */
   lost(): void {
-    this.#leave();
+    this.#unregister();
   }
 
   stop(error: BellwetherError): void {
     this.#stopping = error;
-    this.#endWhenQuiet(error);
+    this.#closeWhenIdle(error);
   }
 
   fail(error: BellwetherError): void {
@@ -152,11 +152,11 @@ class ProduceStream implements ClientStream {
    * shutting down and still leads the partition. Writes to other partitions proceed, so that their errors identify
    * the leader.
    */
-  #refusalOf({ request: { topic, partition } }: LaneRequest): BellwetherError | undefined {
+  #rejectionFor({ request: { topic, partition } }: LaneRequest): BellwetherError | undefined {
     try {
       this.#access.check('write', topic);
     } catch (error) {
-      return error instanceof BellwetherError ? error : asDefect(error);
+      return error instanceof BellwetherError ? error : asInternalError(error);
     }
     if (this.#stopping === undefined) return undefined;
     const assignment = this.#broker.cluster.state.partition(topic, partition);
@@ -164,21 +164,21 @@ class ProduceStream implements ClientStream {
     return leads ? this.#stopping : undefined;
   }
 
-  #endWhenAnswered(): void {
-    if (this.#lanes.unanswered > 0) return;
-    this.#leave();
-    this.#client.close(this.#refused);
+  #closeWhenDrained(): void {
+    if (this.#lanes.inFlight > 0) return;
+    this.#unregister();
+    this.#client.close(this.#accessError);
   }
 
   /**
    * Closes the stream once it is idle and has no writes in flight. Requests that the client sent before it learns
    * of the shutdown still get a response, so their outcome is known.
    */
-  #endWhenQuiet(error: BellwetherError): void {
-    this.#isQuiet = true;
-    this.#broker.clock.schedule(STREAM_QUIET_MS, () => {
-      if (this.#isQuiet && this.#lanes.unanswered === 0) this.#client.close(error);
-      else this.#endWhenQuiet(error);
+  #closeWhenIdle(error: BellwetherError): void {
+    this.#isIdle = true;
+    this.#broker.clock.schedule(SHUTDOWN_IDLE_MS, () => {
+      if (this.#isIdle && this.#lanes.inFlight === 0) this.#client.close(error);
+      else this.#closeWhenIdle(error);
     });
   }
 }

@@ -21,10 +21,10 @@ import type {
   ProduceOptions,
 } from '../../broker/partition/partition-host.js';
 import type { ProducerIdentity } from '../admission/producer-ids.js';
-import { refusedBatch } from '../admission/record-checks.js';
+import { invalidBatchError } from '../admission/record-checks.js';
 import { checkFeatureLevel, notEnoughInSync } from '../../broker/base/errors.js';
 import { checkInt, checkOffset, checkPartitionRef } from '../call/fields.js';
-import { bytesOf, paced } from '../call/pace.js';
+import { bytesOf, applyThrottle } from '../call/throttle.js';
 import { assignmentOf, confirmedReplica, leaderReplica } from '../call/leader-replica.js';
 import type { Call, PartitionRef } from '../call/operation.js';
 import { configOf } from '../topics/topics.js';
@@ -39,7 +39,7 @@ export const FETCH_WAIT_MS_MAX = 30_000;
  * Compression codecs that require feature level 2: snappy and LZ4. The first release cannot load a log that
  * contains them.
  */
-const LATER_CODECS: ReadonlySet<number> = new Set([2, 3]);
+const FEATURE_LEVEL_2_CODECS: ReadonlySet<number> = new Set([2, 3]);
 
 export interface ProduceRequest extends PartitionRef {
   readonly acks: Acks;
@@ -58,12 +58,12 @@ export interface ProduceRequest extends PartitionRef {
  * returned, which can fail with any error of `confirmed` in reads.ts.
  */
 export async function produce(broker: RecordsBroker, request: ProduceRequest, call: Call): Promise<Produced> {
-  const pause = paced(broker, 'write', call);
+  const pause = applyThrottle(broker, 'write', call);
   const leftMs = typeof pause === 'number' ? pause : await pause;
-  call.access.pace.moved('write', request.batch.length);
+  call.access.throttle.record('write', request.batch.length);
   const times = new WriteTimes(broker.clock.monotonicMs());
   const produced = await appendBatch(broker, call.clientState, request, leftMs, times);
-  noteAcknowledged(broker, request, times, produced);
+  recordAcknowledgement(broker, request, times, produced);
   return produced;
 }
 
@@ -71,14 +71,14 @@ export async function produce(broker: RecordsBroker, request: ProduceRequest, ca
  * Records the metrics of an acknowledged write, and logs the write if it was slow. Call it when the response is
  * sent.
  */
-export function noteAcknowledged(
+export function recordAcknowledgement(
   { metrics, clock, log }: RecordsBroker,
   { topic, partition, acks, batch }: ProduceRequest,
   times: WriteTimes,
   { recordCount, isDuplicate }: Produced,
 ): void {
   if (isDuplicate) return;
-  metrics.topics.wrote(topic, recordCount, batch.length);
+  metrics.topics.recordProduce(topic, recordCount, batch.length);
   const slow = metrics.writes.acknowledged(acks, times, clock.monotonicMs());
   if (slow !== undefined) log('slow write', { topic, partition, ...slow }, 'info');
 }
@@ -98,7 +98,7 @@ export async function appendBatch(
   try {
     return await write(broker, clientState, request, { timeoutMs, times, appended });
   } catch (error) {
-    if (error instanceof BellwetherError) noteRefusal(broker, request, error);
+    if (error instanceof BellwetherError) recordRejection(broker, request, error);
     throw error;
   }
 }
@@ -107,7 +107,7 @@ export async function appendBatch(
  * Records a rejected batch from an idempotent producer in the partition's producer state, so that later in-flight
  * batches are not accepted before its retry.
  */
-function noteRefusal(
+function recordRejection(
   broker: RecordsBroker,
   { topic, partition, batch }: ProduceRequest,
   error: BellwetherError,
@@ -117,7 +117,7 @@ function noteRefusal(
   if (assignment === undefined || !isReadable) return;
   const header = readBatchHeader(batch);
   if (header.magic !== BATCH_MAGIC || header.producerId < 0) return;
-  broker.replica(assignment.group)?.log.producers.refused(header);
+  broker.replica(assignment.group)?.log.producers.rejected(header);
 }
 
 async function write(
@@ -130,7 +130,7 @@ async function write(
   times.admittedMs = deadlineMs - timeoutMs;
   checkPartitionRef(request);
   broker.checkServing();
-  broker.disk.checkRoom(broker.id);
+  broker.disk.checkWriteCapacity(broker.id);
   const assignment = assignmentOf(broker, request);
   const config = configOf(broker, request.topic);
   const verdict = validateRecordBatch(request.batch, {
@@ -138,16 +138,16 @@ async function write(
     recordsMax: BATCH_RECORDS_MAX,
     needsKeys: isCompacted(config),
   });
-  if (!verdict.ok) throw refusedBatch(verdict);
+  if (!verdict.ok) throw invalidBatchError(verdict);
   const { header } = verdict;
-  if (LATER_CODECS.has(header.compression)) {
+  if (FEATURE_LEVEL_2_CODECS.has(header.compression)) {
     checkFeatureLevel(
       broker.cluster.state.featureLevel,
       2,
       'to produce records compressed with snappy or LZ4',
     );
   }
-  return streams.whileHeld(request.batch.length, async () => {
+  return streams.withInFlightBytes(request.batch.length, async () => {
     const held = heldWrites.hold(assignment.group, request.batch.length, timeoutMs);
     if (held !== undefined) {
       await held;
@@ -188,17 +188,17 @@ export function initProducer(
   _request: unknown,
   { clientState, timeoutMs }: Call,
 ): Promise<ProducerIdentity> {
-  return clientState.producerIds.take(timeoutMs);
+  return clientState.producerIds.allocate(timeoutMs);
 }
 
 /**
  * Rejects a write with acks=all before it is appended if the ISR is smaller than `min_insync_replicas`, as Kafka
  * does. If the partition has fewer voters than that setting, all of them must be in sync.
  */
-function checkInSync(broker: RecordsBroker, { assignment, group }: PartitionHost, asked: number): void {
-  if (asked <= 1) return;
+function checkInSync(broker: RecordsBroker, { assignment, group }: PartitionHost, minInSync: number): void {
+  if (minInSync <= 1) return;
   const inSync = broker.table.leaderOf(group.id)?.inSyncReplicas.length ?? 0;
-  const needed = Math.min(asked, group.raft.voters.length);
+  const needed = Math.min(minInSync, group.raft.voters.length);
   if (inSync < needed) throw notEnoughInSync(assignment, inSync, needed);
 }
 
@@ -233,36 +233,39 @@ export async function fetch(
   checkInt('max_bytes', bytesMax, 1, LIMITS.fetchBytesMax);
   checkInt('max_wait_ms', waitMs, 0, FETCH_WAIT_MS_MAX);
   const deadlineMs = broker.clock.monotonicMs() + call.timeoutMs;
-  const leftMs = await paced(broker, 'read', call);
-  const { pace } = call.access;
+  const leftMs = await applyThrottle(broker, 'read', call);
+  const { throttle } = call.access;
   const assignment = assignmentOf(broker, request);
   const partition = broker.replica(assignment.group);
   const leader = broker.table.leaderOf(assignment.group);
-  const elsewhereLed = leader !== undefined && leader.leader !== broker.id;
-  if (partition === undefined || (elsewhereLed && !request.allowFollower)) {
-    throw broker.elsewhere(assignment.group, assignment);
+  const isLedByPeer = leader !== undefined && leader.leader !== broker.id;
+  if (partition === undefined || (isLedByPeer && !request.allowFollower)) {
+    throw broker.notLeaderError(assignment.group, assignment);
   }
   const topicId = broker.cluster.state.topicId(request.topic) ?? '';
   await partition.poll(offset, Math.min(waitMs, leftMs), call.signal);
-  const { fetchRoom } = call.clientState.streams;
-  const atOnce = Math.min(bytesMax, pace.bytesMax, fetchRoom.shareBytes);
-  const wantedBytes = Math.min(partition.log.bytesFrom(asOffset(offset)), Math.max(atOnce, BATCH_BYTES_MAX));
-  const lease = await fetchRoom.enter(wantedBytes, deadlineMs - broker.clock.monotonicMs(), call.signal);
-  if (lease === undefined) throw noRoomToFetch(broker);
-  const fetched = await partition.fetch(offset, atOnce).catch((error: unknown) => {
-    lease.holds(0);
+  const { fetchBudget } = call.clientState.streams;
+  const responseBytesMax = Math.min(bytesMax, throttle.bytesMax, fetchBudget.bytesPerFetchMax);
+  const wantedBytes = Math.min(
+    partition.log.bytesFrom(asOffset(offset)),
+    Math.max(responseBytesMax, BATCH_BYTES_MAX),
+  );
+  const lease = await fetchBudget.acquire(wantedBytes, deadlineMs - broker.clock.monotonicMs(), call.signal);
+  if (lease === undefined) throw fetchBudgetTimeout(broker);
+  const fetched = await partition.fetch(offset, responseBytesMax).catch((error: unknown) => {
+    lease.retain(0);
     throw error;
   });
   const bytes = bytesOf(fetched);
   // The listener may decompress batches, so reserve the maximum response size if any batch is compressed.
   const mayGrow = fetched.batches.some((batch) => readBatchHeader(batch).compression !== 0);
-  lease.holds(mayGrow ? LIMITS.fetchBytesMax : bytes, call.onDelivered);
-  broker.metrics.topics.read(request.topic, bytes);
-  pace.moved('read', bytes);
+  lease.retain(mayGrow ? LIMITS.fetchBytesMax : bytes, call.onDelivered);
+  broker.metrics.topics.recordFetch(request.topic, bytes);
+  throttle.record('read', bytes);
   return { ...fetched, topicId };
 }
 
-function noRoomToFetch({ id }: RecordsBroker): BellwetherError {
+function fetchBudgetTimeout({ id }: RecordsBroker): BellwetherError {
   const text = `the fetch timed out because other fetch responses exhausted the memory budget of broker ${id}; retry the fetch`;
   return new BellwetherError('REQUEST_TIMEOUT', text, { metadata: { broker: id } });
 }
@@ -308,7 +311,7 @@ export async function listOffset(
   }
   const replica = await confirmedReplica(broker, request, timeoutMs);
   const { term } = replica.group.raft;
-  const timestampMs = typeof at === 'object' ? at.timestampMs : replica.log.youngestMs;
+  const timestampMs = typeof at === 'object' ? at.timestampMs : replica.log.largestTimestampMs;
   const isTimed = at !== 'latest' && timestampMs >= 0;
   const found = isTimed ? await replica.firstAtTime(timestampMs, broker.decompress) : undefined;
   return { offset: found?.offset ?? replica.log.highWatermark, term, timestampMs: found?.timestampMs };

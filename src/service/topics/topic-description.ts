@@ -10,7 +10,7 @@ import type { TopicsBroker } from './topics-broker.js';
  * Maximum number of partitions to describe per event loop iteration, so that a topic with thousands of partitions
  * does not block writes.
  */
-const PARTITIONS_PER_TURN = 500;
+const PARTITIONS_PER_CHUNK = 500;
 
 /** A topic and its partitions, according to this broker's metadata. */
 export interface TopicDescription {
@@ -39,8 +39,8 @@ export class TopicDescriber {
   readonly #clientState: ClientState;
   readonly #signal: AbortSignal | undefined;
   /** Number of partitions that can still be described in the current event loop iteration. */
-  #left = PARTITIONS_PER_TURN;
-  #hadTurn = false;
+  #left = PARTITIONS_PER_CHUNK;
+  #hasStarted = false;
 
   /** @param signal Aborts a long description when the client cancels the request. */
   constructor(broker: TopicsBroker, clientState: ClientState, signal?: AbortSignal) {
@@ -52,25 +52,25 @@ export class TopicDescriber {
   async describe({ topic, partitions }: TopicState): Promise<TopicDescription> {
     const { cluster } = this.#broker;
     const described: PartitionDescription[] = [];
-    if (partitions.length > this.#left) await this.#nextTurn();
+    if (partitions.length > this.#left) await this.#nextChunk();
     for (const assignment of partitions) {
-      if (this.#left === 0) await this.#nextTurn();
+      if (this.#left === 0) await this.#nextChunk();
       described.push(this.#partition(assignment));
       this.#left -= 1;
     }
     return { topic, topicId: cluster.state.topicId(topic) ?? '', partitions: described };
   }
 
-  async #nextTurn(): Promise<void> {
-    await this.#clientState.streams.longAnswers.turn(this.#hadTurn);
+  async #nextChunk(): Promise<void> {
+    await this.#clientState.streams.largeResponses.nextChunk(this.#hasStarted);
     if (this.#signal?.aborted === true) {
       throw new BellwetherError(
         'REQUEST_TIMEOUT',
         'the request was cancelled while large topics were being described',
       );
     }
-    this.#hadTurn = true;
-    this.#left = PARTITIONS_PER_TURN;
+    this.#hasStarted = true;
+    this.#left = PARTITIONS_PER_CHUNK;
   }
 
   #partition(assignment: PartitionAssignment): PartitionDescription {

@@ -5,18 +5,18 @@ import type { Access } from '../call/access.js';
 import { checkTopicName } from '../call/fields.js';
 import type { Call } from '../call/operation.js';
 import { TopicDescriber, type TopicDescription } from './topic-description.js';
-import { knownTopic, leadersElected, sortedTopics } from './topics.js';
+import { knownTopic, waitForLeaders, sortedTopics } from './topics.js';
 import type { TopicsBroker } from './topics-broker.js';
 
 /** Identifies a topic by name or, if the name is empty, by topic ID. */
-export interface TopicWanted {
+export interface TopicRef {
   readonly topic: string;
   readonly topicId?: string | undefined;
 }
 
 export interface LookUpTopicsRequest {
   /** Topics to look up. Defaults to all topics that the caller may describe. */
-  readonly topics?: readonly TopicWanted[] | undefined;
+  readonly topics?: readonly TopicRef[] | undefined;
   /** Maximum time to wait for leader elections in progress. Defaults to 0. */
   readonly leaderWaitMs?: number | undefined;
 }
@@ -34,10 +34,10 @@ export async function lookUpTopics(
   const deadlineMs = broker.clock.monotonicMs() + leaderWaitMs;
   // Check peer liveness first, because a client may detect a leader failure just before this broker does. If the
   // response names the failed leader again, librdkafka backs off for up to a second.
-  if (leaderWaitMs > 0 && wanted.length > 0) await broker.liveness.rollCall();
+  if (leaderWaitMs > 0 && wanted.length > 0) await broker.liveness.probe();
   for (const { topic } of leaderWaitMs === 0 ? [] : wanted) {
     const known = broker.cluster.state.topics.get(topic);
-    if (known !== undefined) await leadersElected(broker, known, deadlineMs - broker.clock.monotonicMs());
+    if (known !== undefined) await waitForLeaders(broker, known, deadlineMs - broker.clock.monotonicMs());
   }
   const describer = new TopicDescriber(broker, clientState, signal);
   const found: (TopicDescription | BellwetherError)[] = [];
@@ -45,7 +45,7 @@ export async function lookUpTopics(
     try {
       const name = nameOf(broker, each, access);
       access.check('describe', name);
-      found.push(await described(broker, name, describer));
+      found.push(await describeByName(broker, name, describer));
     } catch (error) {
       if (!(error instanceof BellwetherError)) throw error;
       found.push(error);
@@ -60,17 +60,17 @@ export async function lookUpTopics(
  *
  * @throws BellwetherError UNKNOWN_TOPIC_ID, or NO_LEADER if this broker's metadata may be stale.
  */
-export function nameOf(broker: TopicsBroker, { topic, topicId = '' }: TopicWanted, access: Access): string {
+export function nameOf(broker: TopicsBroker, { topic, topicId = '' }: TopicRef, access: Access): string {
   if (topic !== '' || topicId === '') return topic;
   const name = broker.cluster.state.topicById(topicId);
   if (name !== undefined && access.may('describe', name)) return name;
-  broker.checkInformed();
+  broker.checkMetadataCurrent();
   throw new BellwetherError('UNKNOWN_TOPIC_ID', `unknown topic ID ${topicId}`, {
     metadata: { topic_id: topicId },
   });
 }
 
-async function described(
+async function describeByName(
   broker: TopicsBroker,
   name: string,
   describer: TopicDescriber,

@@ -4,4 +4,6 @@ import type { Broker } from '../../broker/broker.js';
 import type { Submitter } from '../../broker/metadata/submit.js';
 import type { CallBroker } from '../call/call-broker.js';
 
-export type TopicsBroker = CallBroker & Submitter & Pick<Broker, 'checkInformed' | 'isAlive' | 'liveness'>;
+export type TopicsBroker = CallBroker &
+  Submitter &
+  Pick<Broker, 'checkMetadataCurrent' | 'isAlive' | 'liveness'>;

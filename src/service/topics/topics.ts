@@ -6,16 +6,16 @@ import { BellwetherError } from '../../errors/bellwether-error.js';
 import { submitCommand } from '../../broker/metadata/submit.js';
 import type { TopicState } from '../../cluster/cluster-types.js';
 import {
-  configInForce,
+  effectiveTopicConfig,
   featureLevelOf,
   type TopicConfig,
   type TopicOverrides,
 } from '../../cluster/topic-config.js';
 import { BROKERS_MAX, PARTITIONS_MAX } from '../../base/limits.js';
 import type { Access } from '../call/access.js';
-import { enoughBrokers } from './enough-brokers.js';
+import { waitForBrokers } from './available-brokers.js';
 import { checkInt, checkTopicName, invalid } from '../call/fields.js';
-import { type Assignments, checkAssignments, placed } from './new-replicas.js';
+import { type Assignments, checkAssignments, assignReplicas } from './replica-assignment.js';
 import type { Call } from '../call/operation.js';
 import { checkedNames, checkedSettings, describeSettings, type Setting, type Settings } from './settings.js';
 import { TopicDescriber, type TopicDescription } from './topic-description.js';
@@ -77,22 +77,22 @@ export async function createTopic(
   const created = knownTopic(broker, topic);
   // Wait for at most half of the remaining time. The topic now exists, and a timeout would hide that from the
   // client.
-  if (awaitsLeaders) await leadersElected(broker, created, Math.min(LIMITS.leaderWaitMsMax, leftMs() / 2));
+  if (awaitsLeaders) await waitForLeaders(broker, created, Math.min(LIMITS.leaderWaitMsMax, leftMs() / 2));
   return new TopicDescriber(broker, clientState).describe(created);
 }
 
 async function assignmentsOf(
   broker: TopicsBroker,
-  { topic, partitions, replicationFactor: asked, assignments: chosen }: CreateTopicRequest,
+  { topic, partitions, replicationFactor: requested, assignments: chosen }: CreateTopicRequest,
   timeoutMs: number,
 ): Promise<{ readonly replicationFactor: number; readonly assignments: Assignments }> {
   if (chosen !== undefined) {
     return { replicationFactor: checkAssignments(broker, chosen), assignments: chosen };
   }
-  const replicas = { topic, replicationFactor: asked };
-  const { replicationFactor, active } = await enoughBrokers(broker, replicas, timeoutMs);
+  const replicas = { topic, replicationFactor: requested };
+  const { replicationFactor, active } = await waitForBrokers(broker, replicas, timeoutMs);
   const count = partitions ?? defaultPartitions(broker);
-  return { replicationFactor, assignments: placed(broker, active, count, replicationFactor) };
+  return { replicationFactor, assignments: assignReplicas(broker, active, count, replicationFactor) };
 }
 
 export function defaultPartitions({ options }: TopicsBroker): number {
@@ -110,17 +110,17 @@ function plannedTopic(broker: TopicsBroker, topic: string, assignments: Assignme
       metadata: { topic },
     });
   }
-  const unled = { leader: '', term: 0, inSyncReplicas: [], offlineReplicas: [] };
+  const leaderless = { leader: '', term: 0, inSyncReplicas: [], offlineReplicas: [] };
   const partitions = assignments.map((replicas, partition) => ({
     partition,
     replicas: [...replicas],
-    ...unled,
+    ...leaderless,
   }));
   return { topic, topicId: '', partitions };
 }
 
 /** Resolves when this broker knows the leader of every partition of a topic, or after `timeoutMs`. */
-export async function leadersElected(
+export async function waitForLeaders(
   { table, clock }: Pick<TopicsBroker, 'table' | 'clock'>,
   { partitions }: Pick<TopicState, 'partitions'>,
   timeoutMs: number,
@@ -172,7 +172,7 @@ export async function addPartitions(
   }
   const active = [...state.brokers.values()].filter(({ status }) => status === 'ACTIVE').map(({ id }) => id);
   const replicationFactor = Math.min(known.replicationFactor, active.length);
-  const assignments = chosen ?? placed(broker, active, partitions - before, replicationFactor);
+  const assignments = chosen ?? assignReplicas(broker, active, partitions - before, replicationFactor);
   if (isDryRun) return;
   await submitCommand(broker, { kind: 'addPartitions', topic, before, assignments }, timeoutMs);
 }
@@ -286,9 +286,9 @@ export function listTopics(
  */
 export function sortedTopics(broker: TopicsBroker, access: Access): TopicState[] {
   const { clusterId, topics } = broker.cluster.state;
-  if (clusterId === '') throw broker.clusterElsewhere();
-  const seen = [...topics.values()].filter(({ topic }) => access.may('describe', topic));
-  return seen.sort((a, b) => (a.topic < b.topic ? -1 : 1));
+  if (clusterId === '') throw broker.notControllerError();
+  const visible = [...topics.values()].filter(({ topic }) => access.may('describe', topic));
+  return visible.sort((a, b) => (a.topic < b.topic ? -1 : 1));
 }
 
 /**
@@ -299,13 +299,13 @@ export function sortedTopics(broker: TopicsBroker, access: Access): TopicState[]
 export function knownTopic(broker: TopicsBroker, topic: string): TopicState {
   const state = broker.cluster.state.topics.get(topic);
   if (state !== undefined) return state;
-  broker.checkInformed();
+  broker.checkMetadataCurrent();
   throw unknownTopic(topic);
 }
 
 /** Returns the effective config of a topic, or the defaults if this broker does not know the topic. */
 export function configOf(broker: TopicsBroker, topic: string): TopicConfig {
-  return configInForce(broker.cluster.state.topics.get(topic)?.config ?? {});
+  return effectiveTopicConfig(broker.cluster.state.topics.get(topic)?.config ?? {});
 }
 
 /**
@@ -325,8 +325,8 @@ function checkLevelOf({ cluster }: TopicsBroker, set: TopicOverrides): void {
  * @throws BellwetherError INVALID_REQUEST
  */
 function checkMinInSync(field: string, set: TopicOverrides, replicaCount: number): void {
-  const { min_insync_replicas: asked } = set;
-  if (asked === undefined || asked <= replicaCount) return;
-  const problem = `${String(asked)} exceeds the topic's replication factor of ${String(replicaCount)}`;
-  throw invalid(`${field}.min_insync_replicas`, problem, asked);
+  const { min_insync_replicas: requested } = set;
+  if (requested === undefined || requested <= replicaCount) return;
+  const problem = `${String(requested)} exceeds the topic's replication factor of ${String(replicaCount)}`;
+  throw invalid(`${field}.min_insync_replicas`, problem, requested);
 }

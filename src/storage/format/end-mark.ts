@@ -25,8 +25,8 @@ import { crc32 } from './crc32.js';
 
 import type { FileSystem } from '../fs/file-system.js';
 import { journalPath } from './journal-file.js';
-import { attempt, endMissing, ofAnotherRelease, storageCorrupt } from '../fs/storage-errors.js';
-import { unknownVersion } from '../../raft/unknown-form.js';
+import { attempt, journalTailMissing, unsupportedFormatError, storageCorrupt } from '../fs/storage-errors.js';
+import { checkFormatVersion } from '../../raft/unsupported-format.js';
 
 const MAGIC = Buffer.from('BWJOUEND', 'latin1');
 const FORMAT_VERSION = 1;
@@ -48,7 +48,7 @@ export interface NumberedMark extends EndMark {
   readonly number: number;
 }
 
-export interface MarkPlace {
+export interface EndMarkLocation {
   readonly fileSystem: FileSystem;
   /** The journal directory. */
   readonly directory: string;
@@ -65,10 +65,10 @@ export function endMarkPath(directory: string): string {
  *
  * @throws The errors of `decodeEndMark`.
  */
-export async function readEndMark(place: MarkPlace): Promise<NumberedMark | undefined> {
-  const path = endMarkPath(place.directory);
-  const found = await attempt('read', path, () => place.fileSystem.readFile(path));
-  return found && decodeEndMark(path, found, place.incarnation);
+export async function readEndMark(location: EndMarkLocation): Promise<NumberedMark | undefined> {
+  const path = endMarkPath(location.directory);
+  const found = await attempt('read', path, () => location.fileSystem.readFile(path));
+  return found && decodeEndMark(path, found, location.incarnation);
 }
 
 /**
@@ -95,22 +95,22 @@ export function decodeEndMark(path: string, file: Uint8Array, incarnation: strin
  * @param found End of the recovered journal, or undefined if there is no journal file.
  * @throws STORAGE_CORRUPT if the journal ends before the end mark.
  */
-export function checkReach(directory: string, mark: EndMark, found: EndMark | undefined): void {
+export function verifyJournalEnd(directory: string, mark: EndMark, found: EndMark | undefined): void {
   const path = journalPath(directory, mark.sequence);
   if (found === undefined || found.sequence < mark.sequence) {
-    throw endMissing(path, 0, 'the newest journal file is missing');
+    throw journalTailMissing(path, 0, 'the newest journal file is missing');
   }
   // A newer file is valid. It was created just before a crash, or by a release that does not write the end mark.
   if (found.sequence > mark.sequence) return;
   if (found.sizeBytes < mark.sizeBytes) {
-    throw endMissing(
+    throw journalTailMissing(
       path,
       found.sizeBytes,
       `the file is truncated, expected at least ${mark.sizeBytes} bytes`,
     );
   }
   if (found.end < mark.end) {
-    throw endMissing(path, found.end, `fsynced data is missing up to byte ${mark.end}`);
+    throw journalTailMissing(path, found.end, `fsynced data is missing up to byte ${mark.end}`);
   }
 }
 
@@ -134,8 +134,8 @@ export function encodeEndMark(
 function decode(path: string, block: Buffer, seed: number): NumberedMark | undefined {
   if (block.length < COVERED_BYTES + 4 || !block.subarray(0, MAGIC.length).equals(MAGIC)) return undefined;
   if (block.readUInt32LE(COVERED_BYTES) !== crc32(block.subarray(0, COVERED_BYTES), seed)) return undefined;
-  const unknown = unknownVersion('the journal end mark', block.readUInt32LE(8), FORMAT_VERSION);
-  if (unknown !== undefined) throw ofAnotherRelease(path, unknown);
+  const unknown = checkFormatVersion('the journal end mark', block.readUInt32LE(8), FORMAT_VERSION);
+  if (unknown !== undefined) throw unsupportedFormatError(path, unknown);
   return {
     number: block.readUIntLE(12, 6),
     sequence: block.readUIntLE(18, 6),

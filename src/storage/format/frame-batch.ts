@@ -15,7 +15,7 @@ import {
 } from './journal-frame.js';
 import { invariant } from '../../base/invariant.js';
 import { SNAPSHOT_LAYOUT } from './snapshot-frame.js';
-import type { Entry, GroupId, HardState, LogIndex, Term } from '../../raft/types.js';
+import type { Entry, RaftGroupId, HardState, LogIndex, Term } from '../../raft/types.js';
 
 /** Maximum position in a journal file. Positions are stored as 32-bit integers. */
 const POSITION_MAX = 2 ** 32 - 1;
@@ -34,7 +34,7 @@ function votePayload(state: HardState): Uint8Array {
 }
 
 /** The location of a write batch in the journal. */
-export interface BatchPlace {
+export interface BatchLocation {
   /** CRC seed of the journal file. */
   readonly seed: number;
   /** Write batch number. */
@@ -56,12 +56,12 @@ export class FrameBatch {
   #cursor = 0;
   #end: number;
 
-  constructor(place: BatchPlace) {
-    this.#seed = place.seed;
-    this.#arena = Buffer.allocUnsafe(place.frameCount * ARENA_BYTES_PER_FRAME);
-    this.#header.batch = place.batch;
-    this.#header.batchStart = place.start;
-    this.#end = place.start;
+  constructor(location: BatchLocation) {
+    this.#seed = location.seed;
+    this.#arena = Buffer.allocUnsafe(location.frameCount * ARENA_BYTES_PER_FRAME);
+    this.#header.batch = location.batch;
+    this.#header.batchStart = location.start;
+    this.#end = location.start;
   }
 
   /** File position after the last frame. */
@@ -70,7 +70,7 @@ export class FrameBatch {
   }
 
   /** Adds an ENTRY frame and returns its file position. */
-  addEntry(group: GroupId, entry: Entry): number {
+  addEntry(group: RaftGroupId, entry: Entry): number {
     this.#header.type = FRAME_TYPE.ENTRY;
     this.#header.kind = entry.kind;
     this.#header.term = entry.term;
@@ -78,7 +78,7 @@ export class FrameBatch {
     return this.#add(group, entry.payload);
   }
 
-  addHardState(group: GroupId, state: HardState): void {
+  addHardState(group: RaftGroupId, state: HardState): void {
     this.#header.type = FRAME_TYPE.HARD_STATE;
     this.#header.kind = state.votedFor === undefined ? 0 : 1;
     this.#header.term = state.term;
@@ -87,7 +87,7 @@ export class FrameBatch {
   }
 
   /** Adds a SNAPSHOT frame. `payload` must come from `encodeSnapshotPayload`. */
-  addSnapshot(group: GroupId, index: LogIndex, term: Term, payload: Uint8Array): void {
+  addSnapshot(group: RaftGroupId, index: LogIndex, term: Term, payload: Uint8Array): void {
     this.#header.type = FRAME_TYPE.SNAPSHOT;
     this.#header.kind = SNAPSHOT_LAYOUT;
     this.#header.term = term;
@@ -95,7 +95,7 @@ export class FrameBatch {
     this.#add(group, payload);
   }
 
-  addDropGroup(group: GroupId): void {
+  addDropGroup(group: RaftGroupId): void {
     this.#header.type = FRAME_TYPE.DROP_GROUP;
     this.#header.kind = 0;
     this.#header.term = 0;
@@ -109,7 +109,7 @@ export class FrameBatch {
     return this.#buffers;
   }
 
-  #add(group: GroupId, payload: Uint8Array): number {
+  #add(group: RaftGroupId, payload: Uint8Array): number {
     const position = this.#end;
     const header = this.#header;
     invariant(

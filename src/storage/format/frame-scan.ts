@@ -13,7 +13,7 @@ import {
   unknownFrame,
 } from './journal-frame.js';
 import { FILE_HEADER_BYTES, type JournalFile } from './journal-file.js';
-import { ofAnotherRelease, storageCorrupt } from '../fs/storage-errors.js';
+import { unsupportedFormatError, storageCorrupt } from '../fs/storage-errors.js';
 
 /** The end of the contiguous run of valid frames at the start of a journal file. */
 export interface FrameScan {
@@ -49,12 +49,12 @@ export function scanFrames(
   let lastBatchStart: number | undefined;
   while (decodeFrameHeader(bytes, at, header, file.seed)) {
     const unknown = unknownFrame(header);
-    if (unknown !== undefined) throw ofAnotherRelease(file.path, unknown);
+    if (unknown !== undefined) throw unsupportedFormatError(file.path, unknown);
     const payload = checkedPayload(bytes, at, header);
     if (payload === undefined) break;
-    const goesOn = header.batch === lastBatch && header.batchStart === lastBatchStart;
-    const begins = header.batch === lastBatch + 1 && header.batchStart === at;
-    if (!goesOn && !begins) throw storageCorrupt(file.path, at, 'a frame is out of order');
+    const continuesBatch = header.batch === lastBatch && header.batchStart === lastBatchStart;
+    const startsBatch = header.batch === lastBatch + 1 && header.batchStart === at;
+    if (!continuesBatch && !startsBatch) throw storageCorrupt(file.path, at, 'a frame is out of order');
     lastBatch = header.batch;
     lastBatchStart = header.batchStart;
     visit(header, payload, at);
@@ -64,7 +64,7 @@ export function scanFrames(
 }
 
 /** The result of searching for frame headers after the last valid frame of a journal file. */
-export interface Remnants {
+export interface TailScan {
   /**
    * Position of a header from a later write batch, which proves that the invalid frame had been fsynced. Undefined
    * if the tail is a torn write that can be discarded.
@@ -82,7 +82,7 @@ export interface Remnants {
  * therefore proves that the invalid bytes are corruption. Headers whose batch starts at or before `badAt` belong to
  * a write torn by a crash, and the disk may have persisted any part of such a write.
  */
-export function findRemnants(file: JournalFile, bytes: Buffer, badAt: number): Remnants {
+export function scanTail(file: JournalFile, bytes: Buffer, badAt: number): TailScan {
   const header = emptyFrameHeader();
   let end = badAt;
   for (let at = badAt; at + FRAME_HEADER_BYTES <= bytes.length; at += FRAME_ALIGNMENT_BYTES) {

@@ -1,6 +1,6 @@
 /** CRC seeds for frames. A frame from a different file, Raft group or data directory fails validation. */
 import { crc32 } from './crc32.js';
-import type { GroupId } from '../../raft/types.js';
+import type { RaftGroupId } from '../../raft/types.js';
 
 /**
  * Returns the CRC seed for the frames of a journal file. The seed differs for each file of an incarnation. Clients
@@ -14,6 +14,6 @@ export function frameSeed(sequence: number, incarnation: string): number {
  * Returns the CRC seed for the segment frames and index entries of a Raft group. Data from another group or data
  * directory fails validation.
  */
-export function segmentSeed(group: GroupId, incarnation: string): number {
+export function segmentSeed(group: RaftGroupId, incarnation: string): number {
   return crc32(`${incarnation}/${String(group)}`);
 }

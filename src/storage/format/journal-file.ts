@@ -26,7 +26,7 @@ import { frameSeed } from './frame-seeds.js';
 import { type FileSystem, readFully, type StorageFile } from '../fs/file-system.js';
 import { attempt, listNames } from '../fs/storage-errors.js';
 import { invariant } from '../../base/invariant.js';
-import { type UnknownForm, unknownVersion } from '../../raft/unknown-form.js';
+import { type UnsupportedFormat, checkFormatVersion } from '../../raft/unsupported-format.js';
 
 /** Size of the header block, which is also the position of the first frame. */
 export const FILE_HEADER_BYTES = 4096;
@@ -36,7 +36,7 @@ const FORMAT_VERSION = 1;
 const INCARNATION_BYTES = 36;
 const FIELDS_BYTES = 64;
 const FILE_NAME = /^(\d{16})\.log$/;
-const DRAFT_SUFFIX = '.new';
+const TEMPORARY_SUFFIX = '.new';
 
 /** The variable fields of a journal file header. */
 export interface FileHeader {
@@ -110,9 +110,9 @@ export async function listJournalFiles(fileSystem: FileSystem, directory: string
 }
 
 /** Returns the paths of temporary files left by an interrupted journal file creation. */
-export async function listDrafts(fileSystem: FileSystem, directory: string): Promise<string[]> {
+export async function listTemporaryFiles(fileSystem: FileSystem, directory: string): Promise<string[]> {
   const names = await listNames(fileSystem, directory);
-  return names.filter((name) => name.endsWith(DRAFT_SUFFIX)).map((name) => `${directory}/${name}`);
+  return names.filter((name) => name.endsWith(TEMPORARY_SUFFIX)).map((name) => `${directory}/${name}`);
 }
 
 export async function openJournalFile(
@@ -144,9 +144,9 @@ function encodeFileHeader(header: FileHeader): Buffer {
  * Returns the format version of a journal file if it is unsupported. Returns undefined if it is supported or the
  * header is corrupt.
  */
-export function unknownFile(bytes: Buffer): UnknownForm | undefined {
+export function unknownFile(bytes: Buffer): UnsupportedFormat | undefined {
   return isFileHeader(bytes)
-    ? unknownVersion('a journal file', bytes.readUInt32LE(8), FORMAT_VERSION)
+    ? checkFormatVersion('a journal file', bytes.readUInt32LE(8), FORMAT_VERSION)
     : undefined;
 }
 
@@ -182,18 +182,18 @@ export async function createJournalFile(
   spare?: string,
 ): Promise<JournalFile> {
   const path = journalPath(directory, header.sequence);
-  const draft = spare ?? `${path}${DRAFT_SUFFIX}`;
+  const temporary = spare ?? `${path}${TEMPORARY_SUFFIX}`;
   const buffers = [encodeFileHeader(header)];
   if (spare === undefined) buffers.push(...zeros(preallocatedBytes - FILE_HEADER_BYTES));
   const create = spare === undefined;
-  const storage = await attempt('open', draft, () => fileSystem.open(draft, { create }));
+  const storage = await attempt('open', temporary, () => fileSystem.open(temporary, { create }));
   try {
-    await attempt('write', draft, () => storage.write(buffers, 0));
-    await attempt('fdatasync', draft, () => storage.sync());
+    await attempt('write', temporary, () => storage.write(buffers, 0));
+    await attempt('fdatasync', temporary, () => storage.sync());
   } finally {
-    await attempt('close', draft, () => storage.close());
+    await attempt('close', temporary, () => storage.close());
   }
-  await attempt('rename', draft, () => fileSystem.rename(draft, path));
+  await attempt('rename', temporary, () => fileSystem.rename(temporary, path));
   await attempt('fsync', directory, () => fileSystem.syncDirectory(directory));
   return openJournalFile(fileSystem, directory, header);
 }

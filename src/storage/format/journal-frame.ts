@@ -25,7 +25,7 @@
  */
 import { crc32, shortCrc32 } from './crc32.js';
 
-import type { UnknownForm } from '../../raft/unknown-form.js';
+import type { UnsupportedFormat } from '../../raft/unsupported-format.js';
 import { FILE_HEADER_BYTES } from './journal-file.js';
 import { SNAPSHOT_LAYOUT } from './snapshot-frame.js';
 
@@ -128,7 +128,7 @@ export function decodeFrameHeader(source: Buffer, at: number, header: FrameHeade
  * Returns the frame's type or kind if this release does not support it, otherwise undefined. The header layout is
  * the same in every version of the file format.
  */
-export function unknownFrame({ type, kind }: Readonly<FrameHeader>): UnknownForm | undefined {
+export function unknownFrame({ type, kind }: Readonly<FrameHeader>): UnsupportedFormat | undefined {
   if (type === FRAME_TYPE.ENTRY) return undefined;
   const kinds = KINDS[type];
   if (kinds === undefined) return { what: 'a journal frame', found: `type ${type}`, known: `types ${TYPES}` };

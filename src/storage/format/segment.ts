@@ -29,32 +29,32 @@
 import { shortCrc32 } from './crc32.js';
 
 import { frameSeed } from './frame-seeds.js';
-import { asLogIndex, type GroupId, type LogIndex } from '../../raft/types.js';
+import { asLogIndex, type RaftGroupId, type LogIndex } from '../../raft/types.js';
 
 /** Minimum number of .log bytes between regular index entries, like Kafka's `index.interval.bytes`. */
-export const SAMPLE_SPACING_BYTES = 4096;
+export const INDEX_INTERVAL_BYTES = 4096;
 /**
  * Minimum size of a run of other groups' frames for which a separate read is cheaper than reading through the run.
  */
 export const WIDE_GAP_BYTES_MIN = 131_072;
-export const SAMPLE_BYTES = 26;
-const SAMPLE_COVERED_BYTES = 22;
+export const INDEX_ENTRY_BYTES = 26;
+const INDEX_ENTRY_COVERED_BYTES = 22;
 /** Largest timestamp or offset that an index entry can store. Larger values are clamped to it. */
-export const SAMPLE_NUMBER_MAX = 2 ** 48 - 1;
+export const INDEX_ENTRY_VALUE_MAX = 2 ** 48 - 1;
 
 /** Identifies the journal file to which a segment is hard-linked. */
-export interface JournalPart {
+export interface LinkedJournalFile {
   readonly sequence: number;
   /** CRC seed of the journal file's frames. */
   readonly seed: number;
 }
 
-export function journalPart(sequence: number, incarnation: string): JournalPart {
+export function linkedJournalFile(sequence: number, incarnation: string): LinkedJournalFile {
   return { sequence, seed: frameSeed(sequence, incarnation) };
 }
 
 /** The log compaction progress of a segment. A compacted segment can have gaps where entries were removed. */
-export interface Cleaned {
+export interface CompactionProgress {
   /**
    * Log index up to which keys were deduplicated. No record in the segment has the same key as a later record up to
    * this index. 0 if the log cleaner has not processed the segment.
@@ -77,30 +77,30 @@ export interface Segment {
   bytes: number;
   indexBytes: number;
   /** The hard-linked journal file, or undefined if the segment has its own file. */
-  readonly journal?: JournalPart | undefined;
+  readonly journal?: LinkedJournalFile | undefined;
   /** Upper bound on the record timestamps in the segment, in milliseconds. It can come from a truncated record. */
   maxTimestampMs: number;
   /** Whether the segment's files are deleted or scheduled for deletion. */
   isRemoved: boolean;
   /** Log compaction progress, or undefined if the segment has all its entries. */
-  readonly cleaned?: Cleaned | undefined;
+  readonly cleaned?: CompactionProgress | undefined;
 }
 
 /** The location of a Raft entry's frame in a segment. */
-export interface FramePlace {
+export interface FrameLocation {
   readonly index: LogIndex;
   /** Byte position in the .log file. */
   readonly position: number;
 }
 
-export interface Sample {
+export interface IndexEntry {
   readonly index: number;
   readonly position: number;
   readonly offset: number;
   readonly maxTimestampMs: number;
 }
 
-export function groupDirectory(directory: string, group: GroupId): string {
+export function groupDirectory(directory: string, group: RaftGroupId): string {
   return `${directory}/${String(group)}`;
 }
 
@@ -112,21 +112,24 @@ export function indexPath(directory: string, segment: Pick<Segment, 'first' | 'n
   return segmentPath(directory, segment).replace(/log$/, 'index');
 }
 
-export function encodeSample({ index, position, offset, maxTimestampMs }: Sample, seed: number): Buffer {
-  const bytes = Buffer.allocUnsafe(SAMPLE_BYTES);
+export function encodeIndexEntry(
+  { index, position, offset, maxTimestampMs }: IndexEntry,
+  seed: number,
+): Buffer {
+  const bytes = Buffer.allocUnsafe(INDEX_ENTRY_BYTES);
   bytes.writeUIntLE(index, 0, 6);
   bytes.writeUInt32LE(position, 6);
-  bytes.writeUIntLE(Math.min(offset, SAMPLE_NUMBER_MAX), 10, 6);
-  bytes.writeUIntLE(Math.max(0, Math.min(maxTimestampMs, SAMPLE_NUMBER_MAX)), 16, 6);
-  bytes.writeUInt32LE(shortCrc32(bytes, 0, SAMPLE_COVERED_BYTES, seed), SAMPLE_COVERED_BYTES);
+  bytes.writeUIntLE(Math.min(offset, INDEX_ENTRY_VALUE_MAX), 10, 6);
+  bytes.writeUIntLE(Math.max(0, Math.min(maxTimestampMs, INDEX_ENTRY_VALUE_MAX)), 16, 6);
+  bytes.writeUInt32LE(shortCrc32(bytes, 0, INDEX_ENTRY_COVERED_BYTES, seed), INDEX_ENTRY_COVERED_BYTES);
   return bytes;
 }
 
 /** Decodes the index entry at position `at`. Returns undefined if it is corrupt. */
-export function decodeSample(bytes: Buffer, at: number, seed: number): Sample | undefined {
-  if (at < 0 || at + SAMPLE_BYTES > bytes.length) return undefined;
-  const crc = shortCrc32(bytes, at, at + SAMPLE_COVERED_BYTES, seed);
-  if (crc !== bytes.readUInt32LE(at + SAMPLE_COVERED_BYTES)) return undefined;
+export function decodeIndexEntry(bytes: Buffer, at: number, seed: number): IndexEntry | undefined {
+  if (at < 0 || at + INDEX_ENTRY_BYTES > bytes.length) return undefined;
+  const crc = shortCrc32(bytes, at, at + INDEX_ENTRY_COVERED_BYTES, seed);
+  if (crc !== bytes.readUInt32LE(at + INDEX_ENTRY_COVERED_BYTES)) return undefined;
   return {
     index: bytes.readUIntLE(at, 6),
     position: bytes.readUInt32LE(at + 6),
@@ -140,11 +143,16 @@ export function decodeSample(bytes: Buffer, at: number, seed: number): Sample | 
  * `end` if no gap starts before `end`. CRCs are not checked, because a corrupt index entry only costs an extra
  * read.
  */
-export function nextWideGap(samples: Buffer, nth: number, end: number): number {
-  for (let at = nth * SAMPLE_BYTES; at + 2 * SAMPLE_BYTES <= samples.length; at += SAMPLE_BYTES) {
-    const position = samples.readUInt32LE(at + 6);
+export function nextWideGap(indexEntries: Buffer, nth: number, end: number): number {
+  for (
+    let at = nth * INDEX_ENTRY_BYTES;
+    at + 2 * INDEX_ENTRY_BYTES <= indexEntries.length;
+    at += INDEX_ENTRY_BYTES
+  ) {
+    const position = indexEntries.readUInt32LE(at + 6);
     if (position >= end) break;
-    if (samples.readUIntLE(at, 6) === samples.readUIntLE(at + SAMPLE_BYTES, 6)) return position;
+    if (indexEntries.readUIntLE(at, 6) === indexEntries.readUIntLE(at + INDEX_ENTRY_BYTES, 6))
+      return position;
   }
   return end;
 }

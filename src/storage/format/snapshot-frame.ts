@@ -11,10 +11,10 @@
  */
 import { InvariantError } from '../../base/invariant.js';
 import type { Snapshot } from '../../raft/log.js';
-import { decodeMembership, encodeMembership, unknownMembership } from '../../raft/membership.js';
-import type { GroupId } from '../../raft/types.js';
-import type { UnknownForm } from '../../raft/unknown-form.js';
-import type { FormCheck } from './form-check.js';
+import { decodeMembership, encodeMembership, checkMembershipFormat } from '../../raft/membership.js';
+import type { RaftGroupId } from '../../raft/types.js';
+import type { UnsupportedFormat } from '../../raft/unsupported-format.js';
+import type { FormatValidator } from './format-validator.js';
 
 /** Version of the snapshot payload layout. */
 export const SNAPSHOT_LAYOUT = 1;
@@ -32,12 +32,12 @@ export function encodeSnapshotPayload(snapshot: Snapshot): Buffer {
 
 /** Returns the unsupported format in a snapshot's membership or data, or undefined if both are supported. */
 export function unknownSnapshotPayload(
-  group: GroupId,
+  group: RaftGroupId,
   payload: Buffer,
-  forms: FormCheck | undefined,
-): UnknownForm | undefined {
+  validator: FormatValidator | undefined,
+): UnsupportedFormat | undefined {
   const parts = partsOf(payload);
-  return parts && (unknownMembership(parts.membership) ?? forms?.snapshot(group, parts.data));
+  return parts && (checkMembershipFormat(parts.membership) ?? validator?.snapshot(group, parts.data));
 }
 
 /**

@@ -32,31 +32,31 @@ export interface DirectoryLock {
  */
 export async function lockDirectory(directory: string): Promise<DirectoryLock> {
   let server: Server | undefined;
-  let place: Place | undefined;
+  let location: SocketLocation | undefined;
   try {
-    place = await placeOf(directory);
-    server = await takeSocket(place);
+    location = await locateSocket(directory);
+    server = await takeSocket(location);
   } catch (error) {
-    await place?.leave();
-    throw await unlockable(directory, error);
+    await location?.dispose();
+    throw await lockError(directory, error);
   }
   if (server === undefined) {
-    await place.leave();
+    await location.dispose();
     throw new BellwetherError(
       'DATA_DIRECTORY_IN_USE',
       `the data directory ${directory} is in use by another broker`,
       { metadata: { directory } },
     );
   }
-  const { leave } = place;
-  return { release: () => closed(server).then(leave) };
+  const { dispose } = location;
+  return { release: () => closeServer(server).then(dispose) };
 }
 
 /**
  * Creates the error for a directory that cannot be locked. If another user owns the directory, the error reports
  * the owner, whether or not that user's broker is running.
  */
-async function unlockable(directory: string, cause: unknown): Promise<BellwetherError> {
+async function lockError(directory: string, cause: unknown): Promise<BellwetherError> {
   const errno = errnoOf(cause);
   const owner = await fs.stat(directory).then(
     ({ uid }) => uid,
@@ -74,11 +74,11 @@ async function unlockable(directory: string, cause: unknown): Promise<Bellwether
 }
 
 /** The location of a directory's lock socket. Call `dispose` when the path is no longer needed. */
-interface Place {
+interface SocketLocation {
   readonly path: string;
   /** Canonical name of the socket, which is the same for every path that leads to the directory. */
   readonly name: string;
-  readonly leave: () => Promise<void>;
+  readonly dispose: () => Promise<void>;
 }
 
 /**
@@ -86,16 +86,21 @@ interface Place {
  * the user or the environment would let two brokers acquire the lock. If the path is too long, Linux reaches it
  * through /proc/self/fd, and other platforms place the socket in /tmp.
  */
-async function placeOf(directory: string): Promise<Place> {
+async function locateSocket(directory: string): Promise<SocketLocation> {
   const real = await fs.realpath(directory);
   const inside = `${real}/lock.sock`;
-  const stay = (): Promise<void> => Promise.resolve();
-  if (Buffer.byteLength(inside) <= SOCKET_PATH_BYTES_MAX) return { path: inside, name: inside, leave: stay };
+  const noop = (): Promise<void> => Promise.resolve();
+  if (Buffer.byteLength(inside) <= SOCKET_PATH_BYTES_MAX)
+    return { path: inside, name: inside, dispose: noop };
   if (process.platform !== 'linux') {
-    return { path: `/tmp/bellwether-${pathHash(real)}.sock`, name: inside, leave: stay };
+    return { path: `/tmp/bellwether-${pathHash(real)}.sock`, name: inside, dispose: noop };
   }
-  const folder = await fs.open(real);
-  return { path: `/proc/self/fd/${String(folder.fd)}/lock.sock`, name: inside, leave: () => folder.close() };
+  const handle = await fs.open(real);
+  return {
+    path: `/proc/self/fd/${String(handle.fd)}/lock.sock`,
+    name: inside,
+    dispose: () => handle.close(),
+  };
 }
 
 function pathHash(path: string): string {
@@ -103,13 +108,13 @@ function pathHash(path: string): string {
 }
 
 /** Listens on the lock socket. Returns undefined if another process is already listening. */
-async function takeSocket(place: Place): Promise<Server | undefined> {
-  const { path } = place;
+async function takeSocket(location: SocketLocation): Promise<Server | undefined> {
+  const { path } = location;
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-    const server = await bound(path);
+    const server = await tryListen(path);
     if (server !== undefined) return server;
     if ((await probe(path)) === 'live') return undefined;
-    if (!(await removeDeadSocket(place))) return undefined;
+    if (!(await removeDeadSocket(location))) return undefined;
   }
   return undefined;
 }
@@ -120,19 +125,19 @@ async function takeSocket(place: Place): Promise<Server | undefined> {
  *
  * @returns False if another process is currently acquiring the lock.
  */
-async function removeDeadSocket({ path, name }: Place): Promise<boolean> {
-  const guard = process.platform === 'linux' ? await bound(`\0bellwether-${pathHash(name)}`) : undefined;
+async function removeDeadSocket({ path, name }: SocketLocation): Promise<boolean> {
+  const guard = process.platform === 'linux' ? await tryListen(`\0bellwether-${pathHash(name)}`) : undefined;
   if (process.platform === 'linux' && guard === undefined) return false;
   try {
     if ((await probe(path)) === 'dead') await fs.rm(path, { force: true });
     return true;
   } finally {
-    if (guard !== undefined) await closed(guard);
+    if (guard !== undefined) await closeServer(guard);
   }
 }
 
 /** Returns a server that listens on `path`, or undefined if the address is in use. */
-function bound(path: string): Promise<Server | undefined> {
+function tryListen(path: string): Promise<Server | undefined> {
   return new Promise((resolve, reject) => {
     const server = createServer((socket) => {
       socket.destroy();
@@ -170,7 +175,7 @@ function probe(path: string): Promise<'live' | 'dead' | 'gone'> {
   });
 }
 
-function closed(server: Server): Promise<void> {
+function closeServer(server: Server): Promise<void> {
   return new Promise((resolve) => {
     server.close(() => {
       resolve();

@@ -11,10 +11,10 @@ import {
   type StorageFile,
   unwritten,
 } from './file-system.js';
-import { ReadFiles } from './read-files.js';
+import { OpenFileCache } from './open-file-cache.js';
 
 /** Limits the number of concurrent operations. Additional operations wait in FIFO order. */
-class Turns {
+class Semaphore {
   readonly #max: number;
   #taken = 0;
   readonly #waiting: (() => void)[] = [];
@@ -23,7 +23,7 @@ class Turns {
     this.#max = max;
   }
 
-  async take<T>(act: () => Promise<T>): Promise<T> {
+  async run<T>(act: () => Promise<T>): Promise<T> {
     if (this.#taken < this.#max) this.#taken += 1;
     // A completed operation passes its permit directly to the first waiter.
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));
@@ -44,15 +44,15 @@ const WRITEV_BUFFERS_MAX = 1024;
  * Maximum number of concurrent disk reads in the process. All file operations share libuv's four threads, and
  * journal writes must not queue behind reads of old records. libuv likewise limits slow I/O to half of its threads.
  */
-const READS_AT_ONCE_MAX = 2;
-const reads = new Turns(READS_AT_ONCE_MAX);
+const CONCURRENT_READS_MAX = 2;
+const reads = new Semaphore(CONCURRENT_READS_MAX);
 
 /**
  * Platforms on which a write with O_DSYNC is durable when it returns. On macOS the data can remain in the drive's
  * cache. Only F_FULLFSYNC flushes that cache, and libuv uses it for fsync and fdatasync (libuv#1124). Windows has
  * no O_DSYNC.
  */
-const SYNCING_WRITES: ReadonlySet<NodeJS.Platform> = new Set(['linux']);
+const DSYNC_PLATFORMS: ReadonlySet<NodeJS.Platform> = new Set(['linux']);
 
 type Callback<T> = (error: NodeJS.ErrnoException | null, value: T) => void;
 
@@ -75,7 +75,7 @@ class NodeStorageFile implements StorageFile {
   readonly #platform: NodeJS.Platform;
   /** Second descriptor for the file, opened with O_DSYNC on first use. */
   #syncedFd: number | undefined;
-  #callsUnderWay = 0;
+  #callsInFlight = 0;
   #closed = false;
   #onIdle: (() => void) | undefined;
 
@@ -90,7 +90,7 @@ class NodeStorageFile implements StorageFile {
   }
 
   async writeSynced(buffers: readonly Uint8Array[], position: number): Promise<void> {
-    if (!SYNCING_WRITES.has(this.#platform)) {
+    if (!DSYNC_PLATFORMS.has(this.#platform)) {
       await this.#write(this.#fd, buffers, position);
       return this.sync();
     }
@@ -121,7 +121,7 @@ class NodeStorageFile implements StorageFile {
   }
 
   read(into: Uint8Array, position: number): Promise<number> {
-    return reads.take(() => this.readNow(into, position));
+    return reads.run(() => this.readNow(into, position));
   }
 
   /** Reads without acquiring a permit from the read semaphore. The caller must already hold one. */
@@ -156,7 +156,7 @@ class NodeStorageFile implements StorageFile {
   async close(): Promise<void> {
     invariant(!this.#closed, 'a file must be closed only once');
     this.#closed = true;
-    if (this.#callsUnderWay > 0) {
+    if (this.#callsInFlight > 0) {
       await new Promise<void>((resolve) => {
         this.#onIdle = resolve;
       });
@@ -178,11 +178,11 @@ class NodeStorageFile implements StorageFile {
 
   #call<T>(start: (callback: Callback<T>) => void): Promise<T> {
     invariant(!this.#closed, 'a closed file must not be used');
-    this.#callsUnderWay += 1;
+    this.#callsInFlight += 1;
     return promised<T>((settle) => {
       start((error, value) => {
-        this.#callsUnderWay -= 1;
-        if (this.#callsUnderWay === 0) this.#onIdle?.();
+        this.#callsInFlight -= 1;
+        if (this.#callsInFlight === 0) this.#onIdle?.();
         settle(error, value);
       });
     });
@@ -193,7 +193,7 @@ function isMissing(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'ENOENT';
 }
 
-async function opened(
+async function openFile(
   path: string,
   flags: number,
   platform: NodeJS.Platform = process.platform,
@@ -206,14 +206,14 @@ async function opened(
 
 class NodeFileSystem implements FileSystem {
   readonly #platform: NodeJS.Platform;
-  readonly #readFiles = new ReadFiles((path) => opened(path, fs.constants.O_RDONLY));
+  readonly #openFiles = new OpenFileCache((path) => openFile(path, fs.constants.O_RDONLY));
 
   constructor(platform: NodeJS.Platform) {
     this.#platform = platform;
   }
 
   open(path: string, { create }: { readonly create: boolean }): Promise<StorageFile> {
-    return opened(path, fs.constants.O_RDWR | (create ? fs.constants.O_CREAT : 0), this.#platform);
+    return openFile(path, fs.constants.O_RDWR | (create ? fs.constants.O_CREAT : 0), this.#platform);
   }
 
   async freeBytes(directory: string): Promise<number> {
@@ -240,7 +240,7 @@ class NodeFileSystem implements FileSystem {
   }
 
   rename(from: string, to: string): Promise<void> {
-    for (const path of [from, to]) this.#readFiles.forget(path);
+    for (const path of [from, to]) this.#openFiles.evict(path);
     return fs.promises.rename(from, to);
   }
 
@@ -249,7 +249,7 @@ class NodeFileSystem implements FileSystem {
   }
 
   remove(path: string): Promise<void> {
-    this.#readFiles.forget(path);
+    this.#openFiles.evict(path);
     return fs.promises.unlink(path);
   }
 
@@ -258,8 +258,8 @@ class NodeFileSystem implements FileSystem {
   }
 
   readAt(path: string, into: Uint8Array, position: number): Promise<number> {
-    return reads.take(() =>
-      this.#readFiles.read(path, (file) =>
+    return reads.run(() =>
+      this.#openFiles.read(path, (file) =>
         readFully({ read: (rest, at) => file.readNow(rest, at) }, into, position),
       ),
     );

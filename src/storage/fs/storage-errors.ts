@@ -1,7 +1,7 @@
 /** Converts disk errors into `BellwetherError` instances that include the file, the position and the errno. */
 import type { FileSystem } from './file-system.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import type { UnknownForm } from '../../raft/unknown-form.js';
+import type { UnsupportedFormat } from '../../raft/unsupported-format.js';
 
 /** Returns the errno name of an error, such as EIO or ENOSPC, or its message if it has no errno. */
 export function errnoOf(error: unknown): string {
@@ -23,10 +23,10 @@ export function storageFailed(operation: string, path: string, cause: unknown): 
  * A failed fsync is never retryable, because it is unknown which of the pages were written (fsyncgate). A failed
  * O_DSYNC write is retryable, because it covers only its own data and the retry rewrites all of it.
  */
-export function isNoRoom({ reason, metadata }: BellwetherError): boolean {
+export function isOutOfSpace({ reason, metadata }: BellwetherError): boolean {
   const { operation, errno } = metadata;
-  const isLate = operation === 'fdatasync' || operation === 'fsync';
-  return reason === 'STORAGE_FAILED' && (errno === 'ENOSPC' || errno === 'EDQUOT') && !isLate;
+  const isFsync = operation === 'fdatasync' || operation === 'fsync';
+  return reason === 'STORAGE_FAILED' && (errno === 'ENOSPC' || errno === 'EDQUOT') && !isFsync;
 }
 
 /** Creates a STORAGE_CORRUPT error. `positionBytes` is relative to the start of the file. */
@@ -40,7 +40,7 @@ export function storageCorrupt(path: string, positionBytes: number, what: string
  * Creates a STORAGE_CORRUPT error for a journal whose tail is missing, which means that the broker has lost votes
  * or acknowledged entries.
  */
-export function endMissing(path: string, positionBytes: number, what: string): BellwetherError {
+export function journalTailMissing(path: string, positionBytes: number, what: string): BellwetherError {
   const { reason, message, metadata } = storageCorrupt(path, positionBytes, what);
   return new BellwetherError(reason, message, { metadata: { ...metadata, missing: 'end' } });
 }
@@ -49,7 +49,7 @@ export function endMissing(path: string, positionBytes: number, what: string): B
  * Returns whether an error was created by `journalTailMissing`. The broker must then be treated as having lost its
  * disk.
  */
-export function hasForgotten(error: unknown): error is BellwetherError {
+export function isJournalTailMissing(error: unknown): error is BellwetherError {
   return error instanceof BellwetherError && error.metadata['missing'] === 'end';
 }
 
@@ -57,7 +57,10 @@ export function hasForgotten(error: unknown): error is BellwetherError {
  * Creates a DATA_DIRECTORY_UNUSABLE error for data in an unsupported format. The data is valid for the release that
  * wrote it, so it is neither reported as corrupt nor truncated.
  */
-export function ofAnotherRelease(path: string, { what, found, known }: UnknownForm): BellwetherError {
+export function unsupportedFormatError(
+  path: string,
+  { what, found, known }: UnsupportedFormat,
+): BellwetherError {
   return new BellwetherError(
     'DATA_DIRECTORY_UNUSABLE',
     `${path} was written by another release: ${what} has ${found}, but this release supports ${known}; ` +

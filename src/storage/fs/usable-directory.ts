@@ -4,7 +4,7 @@ import { errnoOf } from './storage-errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 
 /** Runs an operation on the data directory and converts any failure into a DATA_DIRECTORY_UNUSABLE error. */
-export async function usable<T>(directory: string, call: () => Promise<T>): Promise<T> {
+export async function accessDirectory<T>(directory: string, call: () => Promise<T>): Promise<T> {
   try {
     return await call();
   } catch (error) {
@@ -24,7 +24,7 @@ export async function usable<T>(directory: string, call: () => Promise<T>): Prom
  */
 export async function probeWritable(fileSystem: FileSystem, directory: string): Promise<void> {
   const path = `${directory}/probe.tmp`;
-  await usable(directory, async () => {
+  await accessDirectory(directory, async () => {
     const file = await fileSystem.open(path, { create: true });
     await file.close();
     await fileSystem.remove(path);

@@ -1,23 +1,28 @@
 /** Opens an existing journal: the checkpoint, the segments that it lists, and the journal files that follow it. */
 import { Ballast } from '../space/ballast.js';
-import { type CheckpointPlace, readCheckpoint } from '../segments/checkpoint.js';
-import { checkReach, readEndMark } from '../format/end-mark.js';
-import { EndMarker } from './end-marker.js';
+import { type CheckpointLocation, readCheckpoint } from '../segments/checkpoint.js';
+import { verifyJournalEnd, readEndMark } from '../format/end-mark.js';
+import { EndMarkWriter } from './end-mark-writer.js';
 import { parentDirectory } from '../fs/file-system.js';
 import type { GroupLogContext } from '../raft-log/group-log-context.js';
-import { FILE_HEADER_BYTES, journalPath, listDrafts, listJournalFiles } from '../format/journal-file.js';
-import { findJournal, type FoundJournal } from './journal-recovery.js';
+import {
+  FILE_HEADER_BYTES,
+  journalPath,
+  listTemporaryFiles,
+  listJournalFiles,
+} from '../format/journal-file.js';
+import { recoverJournal, type RecoveredJournal } from './journal-recovery.js';
 import type { JournalOptions } from './journal-options.js';
 import type { JournalEnd, WriterOptions } from './journal-writer.js';
 import { indexPath, segmentPath } from '../format/segment.js';
 import { SegmentCopier } from '../segments/segment-copier.js';
 import { SpareFiles } from '../space/spare-files.js';
-import { attempt, endMissing, listNames, storageCorrupt } from '../fs/storage-errors.js';
+import { attempt, journalTailMissing, listNames, storageCorrupt } from '../fs/storage-errors.js';
 import type { StoredGroup } from '../segments/stored-group.js';
-import { Superseded } from '../segments/superseded.js';
+import { SupersededEntries } from '../segments/superseded-entries.js';
 import { probeWritable } from '../fs/usable-directory.js';
 import { invariant } from '../../base/invariant.js';
-import { asLogIndex, type GroupId } from '../../raft/types.js';
+import { asLogIndex, type RaftGroupId } from '../../raft/types.js';
 
 const MEBIBYTE = 1024 * 1024;
 const DEFAULT_FILE_BYTES = 64 * MEBIBYTE;
@@ -36,14 +41,14 @@ const FILE_BYTES_MAX = 1024 * MEBIBYTE;
  */
 const SEGMENT_BYTES_MAX = 2048 * MEBIBYTE;
 
-export interface OpenedJournal extends Pick<FoundJournal, 'files' | 'groups'> {
+export interface OpenedJournal extends Pick<RecoveredJournal, 'files' | 'groups'> {
   readonly end: JournalEnd;
-  readonly marker: EndMarker;
+  readonly marker: EndMarkWriter;
   readonly writerOptions: WriterOptions;
-  readonly place: CheckpointPlace;
+  readonly place: CheckpointLocation;
   /** The segment copier, initialized from the checkpoint. */
   readonly copier: SegmentCopier;
-  readonly superseded: Superseded;
+  readonly superseded: SupersededEntries;
   readonly ballast: Ballast;
 }
 
@@ -56,7 +61,7 @@ export interface OpenedJournal extends Pick<FoundJournal, 'files' | 'groups'> {
 export async function openFiles(
   options: JournalOptions,
   context: GroupLogContext,
-  segmentBytes: (group: GroupId) => number | undefined,
+  segmentBytes: (group: RaftGroupId) => number | undefined,
 ): Promise<OpenedJournal> {
   const { fileSystem, directory, incarnation, timeWrite } = options;
   const fileBytes = options.fileBytes ?? DEFAULT_FILE_BYTES;
@@ -76,24 +81,24 @@ export async function openFiles(
   };
   const segmentsDirectory = options.segmentsDirectory ?? `${parentDirectory(directory)}/segments`;
   const place = { fileSystem, directory, segmentsDirectory, incarnation };
-  const checkpoint = await readCheckpoint(place, options.forms);
-  const groups = checkpoint?.groups ?? new Map<GroupId, StoredGroup>();
-  const leftovers = await findLeftovers(place, groups);
-  const found = await findJournal(writerOptions, context, checkpoint, options.forms);
+  const checkpoint = await readCheckpoint(place, options.formatValidator);
+  const groups = checkpoint?.groups ?? new Map<RaftGroupId, StoredGroup>();
+  const orphans = await findOrphanedSegments(place, groups);
+  const found = await recoverJournal(writerOptions, context, checkpoint, options.formatValidator);
   const { files } = found;
   const ballast = new Ballast({ fileSystem, path: `${parentDirectory(directory)}/ballast`, bytesMax });
   let end: JournalEnd;
-  let marker: EndMarker;
+  let marker: EndMarkWriter;
   try {
     const mark = await readEndMark(place);
-    if (mark !== undefined) checkReach(directory, mark, found.reach);
+    if (mark !== undefined) verifyJournalEnd(directory, mark, found.recoveredEnd);
     raiseCommits(found, place);
     await probeWritable(fileSystem, parentDirectory(directory));
-    end = await found.mend();
-    await leftovers.remove();
+    end = await found.finishRecovery();
+    await orphans.remove();
     await removeEarlierFiles(place, checkpoint?.sequence ?? 1);
     await ballast.open();
-    marker = await EndMarker.open(
+    marker = await EndMarkWriter.open(
       { ...place, pause: options.markPause, onFailed: context.onReadFailed },
       mark,
       { sequence: end.file.sequence, sizeBytes: end.allocatedBytes, end: end.position },
@@ -102,7 +107,7 @@ export async function openFiles(
     for (const file of files) await file.storage.close();
     throw error;
   }
-  const superseded = new Superseded();
+  const superseded = new SupersededEntries();
   for (const [group, { log }] of found.groups) {
     if (log.snapshot !== undefined) superseded.installed(group, log.snapshot.index);
   }
@@ -133,12 +138,16 @@ function checkSizes(fileBytes: number, segmentBytesMax: number, preallocateBytes
  * Raises each group's commit index to the index of its checkpointed state. Applied entries are known to be
  * committed, even if the commit index stored in the journal is lower.
  */
-function raiseCommits({ groups }: FoundJournal, { directory }: CheckpointPlace): void {
+function raiseCommits({ groups }: RecoveredJournal, { directory }: CheckpointLocation): void {
   for (const [group, found] of groups) {
     const { hardState, log, machine } = found;
     if (machine === undefined || machine.index <= hardState.commit) continue;
     if (machine.index > log.lastIndex) {
-      throw endMissing(directory, 0, `the log of Raft group ${String(group)} ends before its commit index`);
+      throw journalTailMissing(
+        directory,
+        0,
+        `the log of Raft group ${String(group)} ends before its commit index`,
+      );
     }
     groups.set(group, { ...found, hardState: { ...hardState, commit: asLogIndex(machine.index) } });
   }
@@ -150,15 +159,15 @@ function raiseCommits({ groups }: FoundJournal, { directory }: CheckpointPlace):
  *
  * @throws STORAGE_CORRUPT if a file that the checkpoint lists is missing.
  */
-async function findLeftovers(
-  place: CheckpointPlace,
-  groups: ReadonlyMap<GroupId, StoredGroup>,
+async function findOrphanedSegments(
+  place: CheckpointLocation,
+  groups: ReadonlyMap<RaftGroupId, StoredGroup>,
 ): Promise<{ remove(): Promise<void> }> {
   const { fileSystem, segmentsDirectory } = place;
-  const named = new Set<string>();
+  const listed = new Set<string>();
   for (const { log } of groups.values()) {
     for (const one of log.segments) {
-      named.add(segmentPath(log.directory, one)).add(indexPath(log.directory, one));
+      listed.add(segmentPath(log.directory, one)).add(indexPath(log.directory, one));
     }
   }
   const files: string[] = [];
@@ -168,12 +177,12 @@ async function findLeftovers(
     let isUsed = false;
     for (const file of await listNames(fileSystem, directory)) {
       const path = `${directory}/${file}`;
-      if (named.delete(path)) isUsed = true;
+      if (listed.delete(path)) isUsed = true;
       else files.push(path);
     }
     if (!isUsed) directories.push(directory);
   }
-  for (const path of named) throw storageCorrupt(path, 0, 'the file is missing');
+  for (const path of listed) throw storageCorrupt(path, 0, 'the file is missing');
   const remove = async (): Promise<void> => {
     for (const path of files) await attempt('unlink', path, () => fileSystem.remove(path));
     for (const path of directories) await attempt('rmdir', path, () => fileSystem.removeDirectory(path));
@@ -182,12 +191,12 @@ async function findLeftovers(
 }
 
 /** Deletes the journal files that precede the checkpoint, and temporary files from an interrupted file creation. */
-async function removeEarlierFiles(place: CheckpointPlace, first: number): Promise<void> {
+async function removeEarlierFiles(place: CheckpointLocation, first: number): Promise<void> {
   const { fileSystem, directory } = place;
   const sequences = await listJournalFiles(fileSystem, directory);
   const earlier = sequences.filter((sequence) => sequence < first);
   const paths = earlier.map((sequence) => journalPath(directory, sequence));
-  for (const path of [...paths, ...(await listDrafts(fileSystem, directory))]) {
+  for (const path of [...paths, ...(await listTemporaryFiles(fileSystem, directory))]) {
     await attempt('unlink', path, () => fileSystem.remove(path));
   }
 }

@@ -1,10 +1,10 @@
 /** Configuration options and listener callbacks of the journal. */
 import type { FileSystem } from '../fs/file-system.js';
-import type { FormCheck } from '../format/form-check.js';
+import type { FormatValidator } from '../format/format-validator.js';
 import type { MachineState } from '../segments/stored-group.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
-import type { GroupId } from '../../raft/types.js';
-import type { DamagedSegmentError } from '../format/damaged-segment-error.js';
+import type { RaftGroupId } from '../../raft/types.js';
+import type { CorruptSegmentError } from '../format/corrupt-segment-error.js';
 
 /** Called when a journal write starts. The returned function is called when the write is durable. */
 export type TimeWrite = (bytes: number) => () => void;
@@ -21,7 +21,7 @@ export interface JournalOptions {
    * Validator that rejects entries and snapshots in unsupported formats during recovery. By default they are not
    * checked.
    */
-  readonly forms?: FormCheck;
+  readonly formatValidator?: FormatValidator;
   /** Size at which the journal rolls to a new file. The last write batch can exceed it. Defaults to 64 MiB. */
   readonly fileBytes?: number;
   /** Upper limit on the segment size, regardless of the size configured for a Raft group. Defaults to 2 GiB. */
@@ -64,14 +64,14 @@ export interface JournalListener {
    * Repairs a corrupt segment range with `GroupLog.repair`, and rejects if the repair fails. If this callback is
    * omitted, segments are never repaired.
    */
-  mend?(group: GroupId, damage: DamagedSegmentError): Promise<void>;
+  repairSegment?(group: RaftGroupId, corruption: CorruptSegmentError): Promise<void>;
   /** Returns the state of a Raft group's state machine for a checkpoint, or undefined if it is unavailable. */
-  machineState?(group: GroupId): MachineState | undefined;
+  machineState?(group: RaftGroupId): MachineState | undefined;
   /** Returns the target segment size of a Raft group, or undefined for the default of 64 MiB. */
-  segmentBytes?(group: GroupId): number | undefined;
+  segmentBytes?(group: RaftGroupId): number | undefined;
   /**
    * Returns whether a full journal file may be hard-linked as a segment of the Raft group. If this callback is
    * omitted, entries are always copied.
    */
-  mayKeepFiles?(group: GroupId): boolean;
+  mayKeepFiles?(group: RaftGroupId): boolean;
 }

@@ -8,8 +8,8 @@
 import type { Checkpoint } from '../segments/checkpoint.js';
 import type { EndMark } from '../format/end-mark.js';
 import { type FileSystem, readFully } from '../fs/file-system.js';
-import type { FormCheck } from '../format/form-check.js';
-import { endOfData, findRemnants, type FrameScan, scanFrames } from '../format/frame-scan.js';
+import type { FormatValidator } from '../format/format-validator.js';
+import { endOfData, scanTail, type FrameScan, scanFrames } from '../format/frame-scan.js';
 import type { GroupLogContext } from '../raft-log/group-log-context.js';
 import {
   createJournalFile,
@@ -26,24 +26,24 @@ import {
 import { FRAME_ALIGNMENT_BYTES } from '../format/journal-frame.js';
 import { JournalReplay, type RecoveredGroup } from './journal-replay.js';
 import type { JournalEnd, WriterOptions } from './journal-writer.js';
-import { attempt, endMissing, ofAnotherRelease, storageCorrupt } from '../fs/storage-errors.js';
-import type { GroupId } from '../../raft/types.js';
+import { attempt, journalTailMissing, unsupportedFormatError, storageCorrupt } from '../fs/storage-errors.js';
+import type { RaftGroupId } from '../../raft/types.js';
 
-export interface FoundJournal {
+export interface RecoveredJournal {
   /** The open journal files, ordered by sequence number. */
   readonly files: JournalFile[];
-  readonly groups: Map<GroupId, RecoveredGroup>;
+  readonly groups: Map<RaftGroupId, RecoveredGroup>;
   /** End of the recovered journal, or undefined if there is no journal file. */
-  readonly reach: EndMark | undefined;
+  readonly recoveredEnd: EndMark | undefined;
   /**
    * Makes the recovered data durable and prepares the last file for appending, or creates the first file. Call this
    * once.
    */
-  mend(): Promise<JournalEnd>;
+  finishRecovery(): Promise<JournalEnd>;
 }
 
 /** The end of the previous journal file, which the header of the next file must match. */
-interface Seam {
+interface FileBoundary {
   /** The previous file, or undefined if the values come from the checkpoint. */
   readonly file: JournalFile | undefined;
   readonly end: number;
@@ -57,12 +57,12 @@ interface Seam {
  * ignored.
  * @param validator Validates the formats of entries and snapshots. If omitted, they are not checked.
  */
-export async function findJournal(
+export async function recoverJournal(
   options: WriterOptions,
   context: GroupLogContext,
   checkpoint: Checkpoint | undefined,
-  forms?: FormCheck,
-): Promise<FoundJournal> {
+  validator?: FormatValidator,
+): Promise<RecoveredJournal> {
   const { fileSystem, directory } = options;
   const first = checkpoint?.sequence ?? 1;
   const found = await listJournalFiles(fileSystem, directory);
@@ -71,21 +71,26 @@ export async function findJournal(
   if (missing >= 0 || (sequences.length === 0 && checkpoint !== undefined)) {
     const path = journalPath(directory, first + Math.max(0, missing));
     const isEnd = sequences.length === 0;
-    throw (isEnd ? endMissing : storageCorrupt)(path, 0, 'the file is missing');
+    throw (isEnd ? journalTailMissing : storageCorrupt)(path, 0, 'the file is missing');
   }
   const files: JournalFile[] = [];
-  const replay = new JournalReplay(context, checkpoint?.groups.values(), forms);
+  const replay = new JournalReplay(context, checkpoint?.groups.values(), validator);
   try {
-    let seam: Seam | undefined = checkpoint && { ...checkpoint.seal, file: undefined };
+    let boundary: FileBoundary | undefined = checkpoint && { ...checkpoint.seal, file: undefined };
     for (const sequence of sequences.slice(0, -1)) {
-      seam = await findEarlierFile(options, sequence, seam, files, replay);
+      boundary = await recoverEarlierFile(options, sequence, boundary, files, replay);
     }
     const last = sequences.at(-1);
     const { groups } = replay;
     if (last === undefined) {
-      return { files, groups, reach: undefined, mend: () => beginFile(options, files) };
+      return {
+        files,
+        groups,
+        recoveredEnd: undefined,
+        finishRecovery: () => createFirstFile(options, files),
+      };
     }
-    return { files, groups, ...(await findLastFile(options, last, seam, files, replay)) };
+    return { files, groups, ...(await recoverLastFile(options, last, boundary, files, replay)) };
   } catch (error) {
     for (const file of files) await file.storage.close();
     throw error;
@@ -96,33 +101,34 @@ export async function findJournal(
  * Replays a journal file that is not the last. Such a file was completely fsynced, so the caller verifies the
  * returned end position against the header of the next file.
  */
-async function findEarlierFile(
+async function recoverEarlierFile(
   options: WriterOptions,
   sequence: number,
-  seam: Seam | undefined,
+  boundary: FileBoundary | undefined,
   files: JournalFile[],
   replay: JournalReplay,
-): Promise<Seam> {
+): Promise<FileBoundary> {
   const { file, bytes } = await openAndRead(options, sequence, files);
-  const header = checkedHeader(options, file, bytes, seam);
+  const header = checkedHeader(options, file, bytes, boundary);
   const scan = replayFile(file, bytes, header, replay);
   file.seal = { end: scan.end, nextBatch: scan.lastBatch + 1 };
   return { file, ...file.seal };
 }
 
-async function findLastFile(
+async function recoverLastFile(
   options: WriterOptions,
   sequence: number,
-  seam: Seam | undefined,
+  boundary: FileBoundary | undefined,
   files: JournalFile[],
   replay: JournalReplay,
-): Promise<Pick<FoundJournal, 'reach' | 'mend'>> {
+): Promise<Pick<RecoveredJournal, 'recoveredEnd' | 'finishRecovery'>> {
   const { file, bytes } = await openAndRead(options, sequence, files);
   // A journal file is renamed into place only after its header is durable, so a shorter file has lost data.
-  if (bytes.length < FILE_HEADER_BYTES) throw endMissing(file.path, bytes.length, 'the file is truncated');
-  const header = checkedHeader(options, file, bytes, seam);
+  if (bytes.length < FILE_HEADER_BYTES)
+    throw journalTailMissing(file.path, bytes.length, 'the file is truncated');
+  const header = checkedHeader(options, file, bytes, boundary);
   const scan = replayFile(file, bytes, header, replay);
-  const { laterBatchAt, end } = findRemnants(file, bytes, scan.end);
+  const { laterBatchAt, end } = scanTail(file, bytes, scan.end);
   if (laterBatchAt !== undefined) {
     throw storageCorrupt(
       file.path,
@@ -130,12 +136,12 @@ async function findLastFile(
       `an invalid frame precedes a later write at byte ${laterBatchAt}`,
     );
   }
-  const mend = async (): Promise<JournalEnd> => {
-    await mendTail(options, file, bytes, scan, end);
+  const finishRecovery = async (): Promise<JournalEnd> => {
+    await repairTail(options, file, bytes, scan, end);
     const allocatedBytes = Math.max(bytes.length, scan.end);
     return { file, position: scan.end, allocatedBytes, nextBatch: scan.lastBatch + 1 };
   };
-  return { reach: { sequence, sizeBytes: bytes.length, end: scan.end }, mend };
+  return { recoveredEnd: { sequence, sizeBytes: bytes.length, end: scan.end }, finishRecovery };
 }
 
 /**
@@ -148,26 +154,26 @@ async function findLastFile(
  * - Padding that the crash removed after the last payload is restored, so that the file covers all its frames.
  * - The last bytes of the file are also rewritten, because the file size may not be durable either.
  */
-async function mendTail(
+async function repairTail(
   options: WriterOptions,
   file: JournalFile,
   bytes: Buffer,
   scan: FrameScan,
-  remnantsEnd: number,
+  tornWriteEnd: number,
 ): Promise<void> {
   const { fileSystem, directory } = options;
   const from = scan.lastBatchStart ?? 0;
   const found = bytes.subarray(from, scan.end);
-  const buffers = [found, ...zeros(remnantsEnd - from - found.length)];
+  const buffers = [found, ...zeros(tornWriteEnd - from - found.length)];
   await attempt('write', file.path, () => file.storage.write(buffers, from));
-  const last = Math.max(scan.end, remnantsEnd, bytes.length - FRAME_ALIGNMENT_BYTES);
+  const last = Math.max(scan.end, tornWriteEnd, bytes.length - FRAME_ALIGNMENT_BYTES);
   const rest = zeros(bytes.length - last);
   if (rest.length > 0) await attempt('write', file.path, () => file.storage.write(rest, last));
   await attempt('fdatasync', file.path, () => file.storage.sync());
   await attempt('fsync', directory, () => fileSystem.syncDirectory(directory));
 }
 
-async function beginFile(options: WriterOptions, files: JournalFile[]): Promise<JournalEnd> {
+async function createFirstFile(options: WriterOptions, files: JournalFile[]): Promise<JournalEnd> {
   const { fileSystem, directory, incarnation, preallocateBytes } = options;
   await attempt('mkdir', directory, () => fileSystem.makeDirectory(directory));
   const header = { sequence: 1, firstBatch: 1, previousEnd: 0, incarnation };
@@ -209,10 +215,10 @@ function checkedHeader(
   options: WriterOptions,
   file: JournalFile,
   bytes: Buffer,
-  seam: Seam | undefined,
+  boundary: FileBoundary | undefined,
 ): FileHeader {
   const unknown = unknownFile(bytes);
-  if (unknown !== undefined) throw ofAnotherRelease(file.path, unknown);
+  if (unknown !== undefined) throw unsupportedFormatError(file.path, unknown);
   const header = decodeFileHeader(bytes);
   if (header === undefined) throw storageCorrupt(file.path, 0, 'the file header is invalid');
   if (header.sequence !== file.sequence) {
@@ -225,10 +231,10 @@ function checkedHeader(
       `the file belongs to incarnation ${header.incarnation}, not ${options.incarnation}`,
     );
   }
-  if (header.previousEnd !== (seam?.end ?? 0) || header.firstBatch !== (seam?.nextBatch ?? 1)) {
+  if (header.previousEnd !== (boundary?.end ?? 0) || header.firstBatch !== (boundary?.nextBatch ?? 1)) {
     throw storageCorrupt(
-      seam?.file?.path ?? file.path,
-      seam?.end ?? 0,
+      boundary?.file?.path ?? file.path,
+      boundary?.end ?? 0,
       `frames are missing up to byte ${header.previousEnd}`,
     );
   }

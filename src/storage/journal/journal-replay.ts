@@ -1,23 +1,23 @@
 /** Rebuilds each Raft group's hard state and log by replaying the journal's frames in order. */
 import { InvariantError } from '../../base/invariant.js';
 import {
-  asGroupId,
+  asRaftGroupId,
   asLogIndex,
   asTerm,
   type EntryKind,
-  type GroupId,
+  type RaftGroupId,
   type HardState,
   INITIAL_HARD_STATE,
 } from '../../raft/types.js';
-import type { UnknownForm } from '../../raft/unknown-form.js';
+import type { UnsupportedFormat } from '../../raft/unsupported-format.js';
 import { EntrySlot } from '../raft-log/entry-slot.js';
-import type { FormCheck } from '../format/form-check.js';
+import type { FormatValidator } from '../format/format-validator.js';
 import type { GroupLogContext } from '../raft-log/group-log-context.js';
 import { GroupLog } from '../raft-log/group-log.js';
 import type { JournalFile } from '../format/journal-file.js';
 import { FRAME_TYPE, type FrameHeader } from '../format/journal-frame.js';
 import { decodeSnapshotPayload, unknownSnapshotPayload } from '../format/snapshot-frame.js';
-import { ofAnotherRelease, storageCorrupt } from '../fs/storage-errors.js';
+import { unsupportedFormatError, storageCorrupt } from '../fs/storage-errors.js';
 import type { MachineState, StoredGroup } from '../segments/stored-group.js';
 
 /** The recovered state of one Raft group. */
@@ -31,14 +31,14 @@ export interface RecoveredGroup {
 const utf8 = new TextDecoder();
 
 export class JournalReplay {
-  readonly groups = new Map<GroupId, RecoveredGroup>();
+  readonly groups = new Map<RaftGroupId, RecoveredGroup>();
   readonly #context: GroupLogContext;
-  readonly #forms: FormCheck | undefined;
+  readonly #validator: FormatValidator | undefined;
 
   /** @param stored The Raft groups loaded from the checkpoint. */
-  constructor(context: GroupLogContext, stored: Iterable<StoredGroup> = [], forms?: FormCheck) {
+  constructor(context: GroupLogContext, stored: Iterable<StoredGroup> = [], validator?: FormatValidator) {
     this.#context = context;
-    this.#forms = forms;
+    this.#validator = validator;
     for (const found of stored) {
       const { group, hardState, machine } = found;
       this.groups.set(group, { hardState, log: GroupLog.stored(found, context), machine });
@@ -53,9 +53,9 @@ export class JournalReplay {
    * @throws DATA_DIRECTORY_UNUSABLE if the payload has an unsupported format.
    */
   apply(file: JournalFile, header: Readonly<FrameHeader>, payload: Buffer, position: number): void {
-    const group = asGroupId(header.group);
+    const group = asRaftGroupId(header.group);
     const unknown = this.#unknownIn(group, header, payload);
-    if (unknown !== undefined) throw ofAnotherRelease(file.path, unknown);
+    if (unknown !== undefined) throw unsupportedFormatError(file.path, unknown);
     if (header.type === FRAME_TYPE.DROP_GROUP) {
       this.groups.delete(group);
       return;
@@ -64,63 +64,63 @@ export class JournalReplay {
       hardState: INITIAL_HARD_STATE,
       log: new GroupLog(group, this.#context),
     };
-    const refuse = (what: string): never => {
+    const reject = (what: string): never => {
       throw storageCorrupt(file.path, position, `Raft group ${group}: ${what}`);
     };
     if (header.type === FRAME_TYPE.HARD_STATE) {
-      const hardState = hardStateAfter(before, header, payload, refuse);
+      const hardState = hardStateAfter(before, header, payload, reject);
       this.groups.set(group, { ...before, hardState });
     } else if (header.type === FRAME_TYPE.SNAPSHOT) {
-      const hardState = applySnapshot(before, header, payload, refuse);
+      const hardState = applySnapshot(before, header, payload, reject);
       this.groups.set(group, { ...before, hardState });
     } else {
-      checkEntry(before, header, refuse);
+      checkEntry(before, header, reject);
       const { kind, index, term } = header;
       const slot = EntrySlot.stored(asTerm(term), kind as EntryKind, payload.length, file, position);
       try {
         before.log.restore(asLogIndex(index), slot, payload);
       } catch (error) {
         if (!(error instanceof InvariantError)) throw error;
-        refuse(`entry ${index} is not a valid membership: ${error.message}`);
+        reject(`entry ${index} is not a valid membership: ${error.message}`);
       }
     }
   }
 
   #unknownIn(
-    group: GroupId,
+    group: RaftGroupId,
     { type, kind }: Readonly<FrameHeader>,
     payload: Buffer,
-  ): UnknownForm | undefined {
-    if (type === FRAME_TYPE.ENTRY) return this.#forms?.entry(kind, payload);
-    return type === FRAME_TYPE.SNAPSHOT ? unknownSnapshotPayload(group, payload, this.#forms) : undefined;
+  ): UnsupportedFormat | undefined {
+    if (type === FRAME_TYPE.ENTRY) return this.#validator?.entry(kind, payload);
+    return type === FRAME_TYPE.SNAPSHOT ? unknownSnapshotPayload(group, payload, this.#validator) : undefined;
   }
 }
 
-type Refuse = (what: string) => never;
+type Reject = (what: string) => never;
 
 function hardStateAfter(
   { hardState, log }: RecoveredGroup,
   header: Readonly<FrameHeader>,
   payload: Buffer,
-  refuse: Refuse,
+  reject: Reject,
 ): HardState {
   const term = asTerm(header.term);
   const commit = asLogIndex(header.index);
-  if (term < hardState.term) refuse(`the term decreases from ${hardState.term} to ${term}`);
-  if (commit > log.lastIndex) refuse(`commit index ${commit} is beyond the last entry ${log.lastIndex}`);
-  if (commit < log.firstIndex - 1) refuse(`commit index ${commit} is below the snapshot index`);
+  if (term < hardState.term) reject(`the term decreases from ${hardState.term} to ${term}`);
+  if (commit > log.lastIndex) reject(`commit index ${commit} is beyond the last entry ${log.lastIndex}`);
+  if (commit < log.firstIndex - 1) reject(`commit index ${commit} is below the snapshot index`);
   return { term, votedFor: header.kind === 0 ? undefined : utf8.decode(payload), commit };
 }
 
-function checkEntry({ hardState, log }: RecoveredGroup, header: Readonly<FrameHeader>, refuse: Refuse): void {
+function checkEntry({ hardState, log }: RecoveredGroup, header: Readonly<FrameHeader>, reject: Reject): void {
   const { index, term } = header;
   if (index === 0 || index > log.lastIndex + 1) {
-    refuse(`entry ${index} cannot follow entry ${log.lastIndex}`);
+    reject(`entry ${index} cannot follow entry ${log.lastIndex}`);
   }
-  if (index <= hardState.commit) refuse(`entry ${index} overwrites a committed entry`);
+  if (index <= hardState.commit) reject(`entry ${index} overwrites a committed entry`);
   if (term > hardState.term)
-    refuse(`entry ${index} has a term higher than the current term ${hardState.term}`);
-  if (term < log.termAt(asLogIndex(index - 1))) refuse(`the term decreases at entry ${index}`);
+    reject(`entry ${index} has a term higher than the current term ${hardState.term}`);
+  if (term < log.termAt(asLogIndex(index - 1))) reject(`the term decreases at entry ${index}`);
 }
 
 /** Replays a SNAPSHOT frame with the same rules that `GroupLog.install` applied when the frame was written. */
@@ -128,19 +128,19 @@ function applySnapshot(
   { hardState, log }: RecoveredGroup,
   header: Readonly<FrameHeader>,
   payload: Buffer,
-  refuse: Refuse,
+  reject: Reject,
 ): HardState {
   const term = asTerm(header.term);
   const index = asLogIndex(header.index);
   const parts = decodeSnapshotPayload(payload);
-  if (parts === undefined) return refuse(`the snapshot at index ${index} is malformed`);
-  if (term > hardState.term) refuse(`the snapshot at index ${index} has a term higher than the current term`);
+  if (parts === undefined) return reject(`the snapshot at index ${index} is malformed`);
+  if (term > hardState.term) reject(`the snapshot at index ${index} has a term higher than the current term`);
   const snapshot = { index, term, ...parts };
-  const objection = log.objectionTo(snapshot);
-  if (objection !== undefined) refuse(objection);
+  const conflict = log.snapshotConflict(snapshot);
+  if (conflict !== undefined) reject(conflict);
   const replacedLog = log.restoreSnapshot(snapshot);
   if (replacedLog && index <= hardState.commit) {
-    refuse(`the snapshot at index ${index} overwrites a committed entry`);
+    reject(`the snapshot at index ${index} overwrites a committed entry`);
   }
   return { ...hardState, commit: asLogIndex(Math.max(hardState.commit, index)) };
 }

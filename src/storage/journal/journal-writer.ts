@@ -6,7 +6,7 @@
  * of its file, is durable.
  */
 import type { EndMark } from '../format/end-mark.js';
-import type { EndMarker } from './end-marker.js';
+import type { EndMarkWriter } from './end-mark-writer.js';
 import type { EntrySlot } from '../raft-log/entry-slot.js';
 import type { FileSystem } from '../fs/file-system.js';
 import { FrameBatch } from '../format/frame-batch.js';
@@ -14,13 +14,13 @@ import { createJournalFile, FILE_HEADER_BYTES, type JournalFile, zeros } from '.
 import type { TimeWrite } from './journal-options.js';
 import type { SpareFiles } from '../space/spare-files.js';
 import { attempt } from '../fs/storage-errors.js';
-import type { Entry, GroupId, HardState, LogIndex, Term } from '../../raft/types.js';
+import type { Entry, RaftGroupId, HardState, LogIndex, Term } from '../../raft/types.js';
 
 /**
  * Fraction of `preallocateBytes` at which a write batch is considered large. No space is preallocated after a large
  * batch.
  */
-const LARGE_BATCH_SHARE = 1 / 4;
+const LARGE_BATCH_FRACTION = 1 / 4;
 
 /**
  * Maximum size of a write batch that is written and synced in one call. Its buffers must also fit in a single
@@ -37,22 +37,22 @@ const PAGE_BYTES = 4096;
 
 /** A validated journal write. For entries, it includes the slots that receive each entry's file position. */
 export type PlannedWrite =
-  | { readonly kind: 'hardState'; readonly group: GroupId; readonly state: HardState }
+  | { readonly kind: 'hardState'; readonly group: RaftGroupId; readonly state: HardState }
   | {
       readonly kind: 'entries';
-      readonly group: GroupId;
+      readonly group: RaftGroupId;
       readonly entries: readonly Entry[];
       readonly slots: readonly EntrySlot[];
     }
   | {
       readonly kind: 'snapshot';
-      readonly group: GroupId;
+      readonly group: RaftGroupId;
       readonly index: LogIndex;
       readonly term: Term;
       /** Snapshot payload produced by `encodeSnapshotPayload`. */
       readonly payload: Uint8Array;
     }
-  | { readonly kind: 'dropGroup'; readonly group: GroupId };
+  | { readonly kind: 'dropGroup'; readonly group: RaftGroupId };
 
 export interface WriterOptions {
   readonly fileSystem: FileSystem;
@@ -81,7 +81,7 @@ export interface JournalEnd {
 export class JournalWriter {
   readonly #options: WriterOptions;
   readonly #files: JournalFile[];
-  readonly #marker: EndMarker;
+  readonly #marker: EndMarkWriter;
   #file: JournalFile;
   #position: number;
   #allocatedBytes: number;
@@ -89,16 +89,16 @@ export class JournalWriter {
   /**
    * Whether the last write had enough disk space. If not, preallocation is skipped so that the data itself may fit.
    */
-  #hadRoom = true;
-  #isRollWanted = false;
+  #hadSpace = true;
+  #isRollRequested = false;
   /** Whether a failed write may have left a partial batch after the last complete batch. */
-  #isCutShort = false;
+  #hasPartialBatch = false;
 
   /**
    * @param files All open journal files. The writer appends new files to this array.
    * @param marker The end mark writer, which is notified of each durable write.
    */
-  constructor(options: WriterOptions, files: JournalFile[], end: JournalEnd, marker: EndMarker) {
+  constructor(options: WriterOptions, files: JournalFile[], end: JournalEnd, marker: EndMarkWriter) {
     this.#options = options;
     this.#files = files;
     this.#marker = marker;
@@ -120,12 +120,12 @@ export class JournalWriter {
     try {
       // Overwrite a partial batch before rolling, because a file's frames must end where the next file's header
       // says.
-      const mayRoll = this.#isRollWanted && !this.#isCutShort;
+      const mayRoll = this.#isRollRequested && !this.#hasPartialBatch;
       if (mayRoll || this.#position >= this.#options.fileBytes) await this.#roll();
       if (frameCount > 0) await this.#append(writes, frameCount);
-      this.#hadRoom = true;
+      this.#hadSpace = true;
     } catch (error) {
-      this.#hadRoom = false;
+      this.#hadSpace = false;
       throw error;
     }
   }
@@ -134,8 +134,8 @@ export class JournalWriter {
    * Requests a roll at the next write, so that the current file can be copied and deleted. Has no effect on an
    * empty file.
    */
-  rollSoon(): void {
-    this.#isRollWanted = this.#position > FILE_HEADER_BYTES;
+  requestRoll(): void {
+    this.#isRollRequested = this.#position > FILE_HEADER_BYTES;
   }
 
   async #append(writes: readonly PlannedWrite[], frameCount: number): Promise<void> {
@@ -145,14 +145,14 @@ export class JournalWriter {
     for (const write of writes) addTo(batch, write, file);
     const { end } = batch;
     const buffers = batch.finish();
-    const allocated = Math.max(this.#allocatedBytes, end + this.#zerosAhead(start, end));
+    const allocated = Math.max(this.#allocatedBytes, end + this.#bytesToPreallocate(start, end));
     const written = allocated > this.#allocatedBytes ? allocated : Math.min(pageEnd(end), allocated);
     buffers.push(...zeros(written - end));
-    this.#isCutShort = true;
+    this.#hasPartialBatch = true;
     const isDurable = this.#options.timeWrite?.(end - start);
     await writeDurably(file, buffers, start);
     isDurable?.();
-    this.#isCutShort = false;
+    this.#hasPartialBatch = false;
     this.#position = end;
     this.#allocatedBytes = allocated;
     this.#nextBatch += 1;
@@ -164,17 +164,17 @@ export class JournalWriter {
    * not have to update the file size. Returns 0 for a large batch, for which the size update is relatively cheap
    * and preallocation would double the bytes written.
    */
-  #zerosAhead(start: number, end: number): number {
+  #bytesToPreallocate(start: number, end: number): number {
     const { fileBytes, preallocateBytes } = this.#options;
-    const isLarge = end - start >= preallocateBytes * LARGE_BATCH_SHARE;
-    if (end <= this.#allocatedBytes || isLarge || !this.#hadRoom) return 0;
+    const isLarge = end - start >= preallocateBytes * LARGE_BATCH_FRACTION;
+    if (end <= this.#allocatedBytes || isLarge || !this.#hadSpace) return 0;
     const step = Math.ceil(end / preallocateBytes) * preallocateBytes;
     return Math.max(0, Math.min(step, fileBytes) - end);
   }
 
   async #roll(): Promise<void> {
     const { fileSystem, directory, incarnation, spares } = this.#options;
-    const preallocateBytes = this.#hadRoom ? this.#options.preallocateBytes : FILE_HEADER_BYTES;
+    const preallocateBytes = this.#hadSpace ? this.#options.preallocateBytes : FILE_HEADER_BYTES;
     const header = {
       sequence: this.#file.sequence + 1,
       firstBatch: this.#nextBatch,
@@ -192,10 +192,10 @@ export class JournalWriter {
     this.#file.seal = { end: this.#position, nextBatch: this.#nextBatch };
     this.#file = next;
     this.#files.push(this.#file);
-    this.#isRollWanted = false;
+    this.#isRollRequested = false;
     this.#position = FILE_HEADER_BYTES;
     this.#allocatedBytes = spare?.sizeBytes ?? Math.max(FILE_HEADER_BYTES, preallocateBytes);
-    await this.#marker.began(this.#mark);
+    await this.#marker.fileCreated(this.#mark);
   }
 
   get #mark(): EndMark {

@@ -9,26 +9,26 @@
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { invariant } from '../../base/invariant.js';
 import type { Snapshot } from '../../raft/log.js';
-import { type Entry, type GroupId, type HardState, INITIAL_HARD_STATE } from '../../raft/types.js';
+import { type Entry, type RaftGroupId, type HardState, INITIAL_HARD_STATE } from '../../raft/types.js';
 import type { Ballast } from '../space/ballast.js';
-import type { EndMarker } from './end-marker.js';
+import type { EndMarkWriter } from './end-mark-writer.js';
 import type { GroupLogContext } from '../raft-log/group-log-context.js';
 import { GroupLog } from '../raft-log/group-log.js';
 import type { JournalFile } from '../format/journal-file.js';
-import { groupsKeeping } from './kept-files.js';
+import { selectLinkingGroups } from './linked-files.js';
 import { FRAME_HEADER_BYTES } from '../format/journal-frame.js';
 import { type OpenedJournal, openFiles } from './journal-open.js';
 import type { JournalListener, JournalOptions } from './journal-options.js';
 import type { RecoveredGroup } from './journal-replay.js';
 import { JournalWriter, type PlannedWrite } from './journal-writer.js';
 import { PayloadCache } from '../raft-log/payload-cache.js';
-import { RoomWait } from '../space/room-wait.js';
-import { SampleCache } from '../segments/sample-cache.js';
+import { DiskFullRetry } from '../space/disk-full-retry.js';
+import { SegmentIndexCache } from '../segments/segment-index-cache.js';
 import { Sealer, type SealerOptions } from './sealer.js';
-import { SegmentKeeper } from '../segments/segment-keeper.js';
+import { SegmentReplacer } from '../segments/segment-replacer.js';
 import { attempt } from '../fs/storage-errors.js';
 import { type CostedWrite, SubmittedGroup } from './submitted-group.js';
-import type { Superseded } from '../segments/superseded.js';
+import type { SupersededEntries } from '../segments/superseded-entries.js';
 
 const MEBIBYTE = 1024 * 1024;
 
@@ -42,15 +42,15 @@ const BATCH_BYTES_MAX = 16 * MEBIBYTE;
  * One update to persist in the journal. The journal does not copy it, so it must not be modified after submission.
  */
 export type JournalWrite =
-  | { readonly kind: 'hardState'; readonly group: GroupId; readonly state: HardState }
+  | { readonly kind: 'hardState'; readonly group: RaftGroupId; readonly state: HardState }
   /** Contiguous entries, which replace any entries of the group at or after `entries[0].index`. */
-  | { readonly kind: 'entries'; readonly group: GroupId; readonly entries: readonly Entry[] }
+  | { readonly kind: 'entries'; readonly group: RaftGroupId; readonly entries: readonly Entry[] }
   /**
    * A snapshot that becomes the start of the group's log. See `GroupLog.install` for which entries are retained.
    */
-  | { readonly kind: 'snapshot'; readonly group: GroupId; readonly snapshot: Snapshot }
+  | { readonly kind: 'snapshot'; readonly group: RaftGroupId; readonly snapshot: Snapshot }
   /** Deletes the Raft group and all its data. */
-  | { readonly kind: 'dropGroup'; readonly group: GroupId };
+  | { readonly kind: 'dropGroup'; readonly group: RaftGroupId };
 
 interface Submission {
   readonly sequence: number;
@@ -61,16 +61,16 @@ interface Submission {
 
 export class Journal {
   readonly #writer: JournalWriter;
-  readonly #marker: EndMarker;
+  readonly #marker: EndMarkWriter;
   readonly #sealer: Sealer;
-  readonly #keeper: SegmentKeeper;
+  readonly #replacer: SegmentReplacer;
   readonly #files: readonly JournalFile[];
   readonly #context: GroupLogContext;
   readonly #pendingBytesMax: number;
   readonly #ballast: Ballast;
-  readonly #superseded: Superseded;
-  readonly #room: RoomWait;
-  readonly #groups = new Map<GroupId, SubmittedGroup>();
+  readonly #superseded: SupersededEntries;
+  readonly #diskFullRetry: DiskFullRetry;
+  readonly #groups = new Map<RaftGroupId, SubmittedGroup>();
   #listener: JournalListener | undefined;
   #queue: Submission[] = [];
   /** Bytes in the queue and in the write in progress. */
@@ -96,20 +96,20 @@ export class Journal {
     this.#ballast = ballast;
     this.#superseded = opened.superseded;
     const { spares } = writerOptions;
-    const giveBack = async (bytes: number): Promise<boolean> =>
-      (await spares.clear()) > 0 || ballast.giveBack(bytes);
-    this.#room = new RoomWait({ giveBack }, options.roomRetry);
+    const release = async (bytes: number): Promise<boolean> =>
+      (await spares.clear()) > 0 || ballast.release(bytes);
+    this.#diskFullRetry = new DiskFullRetry({ release }, options.roomRetry);
     for (const [group, { hardState, log }] of groups) {
       this.#groups.set(group, new SubmittedGroup(log, hardState));
     }
     const checkpointFiles = options.checkpointFiles ?? DEFAULT_CHECKPOINT_FILES;
-    this.#keeper = new SegmentKeeper(opened.copier);
+    this.#replacer = new SegmentReplacer(opened.copier);
     const sealing: SealerOptions = {
       ...opened.place,
       checkpointFiles,
       ballast,
       spares,
-      keeper: this.#keeper,
+      replacer: this.#replacer,
     };
     this.#sealer = new Sealer(sealing, opened.copier, files, {
       copied: (sequence, copied) => {
@@ -118,12 +118,13 @@ export class Journal {
       machineState: (group) => this.#listener?.machineState?.(group),
       wantedBytes: (file, without) => {
         let bytes = 0;
-        for (const [group, { log }] of this.#groups) if (!without.has(group)) bytes += log.partIn(file).bytes;
+        for (const [group, { log }] of this.#groups)
+          if (!without.has(group)) bytes += log.usageIn(file).bytes;
         return bytes;
       },
-      keeping: (file) => {
+      linkingGroups: (file) => {
         const logs = [...this.#groups].map(([group, { log }]) => ({ group, log }));
-        return groupsKeeping(file, logs, this.#listener ?? {});
+        return selectLinkingGroups(file, logs, this.#listener ?? {});
       },
       failed: (error) => {
         this.#fail(error);
@@ -142,27 +143,27 @@ export class Journal {
    */
   static async open(
     options: JournalOptions,
-  ): Promise<{ readonly journal: Journal; readonly groups: Map<GroupId, RecoveredGroup> }> {
+  ): Promise<{ readonly journal: Journal; readonly groups: Map<RaftGroupId, RecoveredGroup> }> {
     const context: GroupLogContext = {
       cache: new PayloadCache(options.cacheBytes ?? DEFAULT_CACHE_BYTES),
       segments: {
         fileSystem: options.fileSystem,
-        samples: new SampleCache(),
-        keeper: () => journal.#keeper,
+        indexCache: new SegmentIndexCache(),
+        replacer: () => journal.#replacer,
       },
       onReadFailed: (error) => {
         journal.#fail(error);
       },
-      mend: async (group, damage) => {
-        const mending = journal.#listener?.mend?.(group, damage);
-        if (mending === undefined) throw damage;
-        await mending;
+      repairSegment: async (group, corruption) => {
+        const repairing = journal.#listener?.repairSegment?.(group, corruption);
+        if (repairing === undefined) throw corruption;
+        await repairing;
       },
     };
-    const segmentBytes = (group: GroupId): number | undefined => journal.#listener?.segmentBytes?.(group);
+    const segmentBytes = (group: RaftGroupId): number | undefined => journal.#listener?.segmentBytes?.(group);
     const opened = await openFiles(options, context, segmentBytes);
     const journal = new Journal(opened, context, options);
-    journal.#sealer.look();
+    journal.#sealer.poll();
     return { journal, groups: opened.groups };
   }
 
@@ -178,7 +179,7 @@ export class Journal {
 
   /** Whether a write is waiting for disk space, or has had to wait since the last call of `reportFreeSpace`. */
   get isFull(): boolean {
-    return this.#room.isFull;
+    return this.#diskFullRetry.isFull;
   }
 
   /** Number of bytes by which the ballast file is below its full size. */
@@ -188,7 +189,7 @@ export class Journal {
 
   /** Total size of replaced segments, which are deleted after the next checkpoint. */
   get replacedBytes(): number {
-    return this.#keeper.replacedBytes;
+    return this.#replacer.replacedBytes;
   }
 
   /** The fatal error that stopped the journal, if any. */
@@ -203,7 +204,7 @@ export class Journal {
   }
 
   /** Creates an empty log for a Raft group that is not yet in the journal. Does not write to disk. */
-  createGroupLog(group: GroupId): GroupLog {
+  createGroupLog(group: RaftGroupId): GroupLog {
     invariant(!this.#groups.has(group), 'a Raft group must have only one log', { group });
     const log = new GroupLog(group, this.#context);
     this.#groups.set(group, new SubmittedGroup(log, INITIAL_HARD_STATE));
@@ -251,15 +252,15 @@ export class Journal {
    * Reports the free disk space in bytes if it is low, or undefined if it is sufficient. The journal deletes
    * obsolete files sooner when space is low.
    */
-  tight(freeBytes: number | undefined): void {
-    this.#room.looked();
-    this.#sealer.tight(freeBytes);
+  reportFreeSpace(freeBytes: number | undefined): void {
+    this.#diskFullRetry.freeSpaceChecked();
+    this.#sealer.reportFreeSpace(freeBytes);
   }
 
   /**
    * Grows the ballast file by one step, up to its full size. Call this only when there is enough free disk space.
    */
-  stockUp(): void {
+  growBallast(): void {
     if (this.#failure !== undefined || this.#closed) return;
     this.#ballast.grow().catch((error: unknown) => {
       if (!(error instanceof BellwetherError)) throw error;
@@ -271,9 +272,9 @@ export class Journal {
    * Rolls to a new journal file so that the current file can be copied into segments and the space of deleted
    * records reclaimed. Use this when the disk is nearly full.
    */
-  makeRoom(): void {
+  reclaimSpace(): void {
     if (this.#failure !== undefined || this.#closed) return;
-    this.#writer.rollSoon();
+    this.#writer.requestRoll();
     this.submit([]);
   }
 
@@ -285,7 +286,7 @@ export class Journal {
     invariant(!this.#closed, 'a journal must be closed only once');
     this.#closed = true;
     await this.#writing;
-    await this.#keeper.ended();
+    await this.#replacer.ended();
     await this.#sealer.stop();
     await this.#ballast.close();
     await this.#marker.close(this.#failure === undefined);
@@ -314,10 +315,10 @@ export class Journal {
       const writes = batch.flatMap((submission) => submission.writes);
       const frameCount = batch.reduce((sum, submission) => sum + submission.frameCount, 0);
       const bytes = batch.reduce((sum, submission) => sum + submission.bytes, 0);
-      await this.#sealer.pace(bytes);
+      await this.#sealer.throttle(bytes);
       try {
-        const isGivenUp = (): boolean => this.#closed || this.#failure !== undefined;
-        await this.#room.write(bytes, () => this.#writer.write(writes, frameCount), isGivenUp);
+        const isAborted = (): boolean => this.#closed || this.#failure !== undefined;
+        await this.#diskFullRetry.write(bytes, () => this.#writer.write(writes, frameCount), isAborted);
       } catch (error) {
         if (!(error instanceof BellwetherError)) throw error;
         this.#fail(error);
@@ -351,7 +352,7 @@ export class Journal {
       this.#durableSequence = submission.sequence;
     }
     this.#listener?.onDurable(this.#durableSequence);
-    this.#sealer.look();
+    this.#sealer.poll();
   }
 
   /**

@@ -6,8 +6,8 @@
  * disk operation and a short slice of the event loop.
  */
 import type { Ballast } from '../space/ballast.js';
-import { type CheckpointPlace, writeCheckpoint } from '../segments/checkpoint.js';
-import { CopyRoom, ranOut } from '../space/copy-room.js';
+import { type CheckpointLocation, writeCheckpoint } from '../segments/checkpoint.js';
+import { CopySpaceBudget, isRetryableDiskFull } from '../space/copy-space-budget.js';
 import {
   decodeFrameHeader,
   emptyFrameHeader,
@@ -18,13 +18,13 @@ import { FILE_HEADER_BYTES, type JournalFile, readJournalFile, type Seal } from 
 import { indexPath, segmentPath } from '../format/segment.js';
 import type { SegmentCopier } from '../segments/segment-copier.js';
 import { removeSegments, syncFile } from '../segments/segment-files.js';
-import type { SegmentKeeper } from '../segments/segment-keeper.js';
+import type { SegmentReplacer } from '../segments/segment-replacer.js';
 import type { SpareFiles } from '../space/spare-files.js';
 import { attempt, storageCorrupt } from '../fs/storage-errors.js';
 import type { MachineState, StoredGroup } from '../segments/stored-group.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { invariant } from '../../base/invariant.js';
-import { asGroupId, type GroupId } from '../../raft/types.js';
+import { asRaftGroupId, type RaftGroupId } from '../../raft/types.js';
 
 /** Size of each read from a journal file. */
 const WINDOW_BYTES = 1_048_576;
@@ -32,10 +32,10 @@ const WINDOW_BYTES = 1_048_576;
  * Read size after skipping at least `SKIPPED_BYTES_MIN` of a frame in a hard-linked file. The next frame is
  * probably large too, and only its headers are needed.
  */
-const PASSING_WINDOW_BYTES = 4_096;
-const PASSED_BYTES_MIN = 65_536;
+const SKIP_WINDOW_BYTES = 4_096;
+const SKIPPED_BYTES_MIN = 65_536;
 /** Maximum number of frames processed in one event loop iteration, which takes a few milliseconds. */
-const TURN_FRAMES_MAX = 1_024;
+const FRAMES_PER_ITERATION_MAX = 1_024;
 /**
  * Maximum number of full journal files waiting to be copied before journal writes are throttled to the copy rate.
  */
@@ -50,12 +50,12 @@ const REPLACED_BYTES_MAX = 67_108_864;
 /** Number of journal writes between copy attempts while the disk is full. */
 const RETRY_AFTER_WRITES = 64;
 
-export interface SealerOptions extends CheckpointPlace {
+export interface SealerOptions extends CheckpointLocation {
   /** Number of journal files copied between checkpoints. A restart replays these files. */
   readonly checkpointFiles: number;
   readonly ballast: Ballast;
   readonly spares: SpareFiles;
-  readonly keeper: SegmentKeeper;
+  readonly replacer: SegmentReplacer;
 }
 
 export interface SealerEvents {
@@ -64,11 +64,11 @@ export interface SealerEvents {
   /**
    * Returns the payload bytes of live entries that are stored only in `file`, excluding the groups in `without`.
    */
-  wantedBytes(file: JournalFile, without: ReadonlySet<GroupId>): number;
+  wantedBytes(file: JournalFile, without: ReadonlySet<RaftGroupId>): number;
   /** Returns the Raft groups that own enough of a journal file to hard-link it as a segment. */
-  keeping(file: JournalFile): ReadonlySet<GroupId>;
+  linkingGroups(file: JournalFile): ReadonlySet<RaftGroupId>;
   /** Returns the state of a Raft group's state machine, or undefined if it is currently unavailable. */
-  machineState(group: GroupId): MachineState | undefined;
+  machineState(group: RaftGroupId): MachineState | undefined;
   /** Called after a fatal storage error. */
   failed(error: BellwetherError): void;
 }
@@ -77,7 +77,7 @@ export class Sealer {
   readonly #options: SealerOptions;
   readonly #copier: SegmentCopier;
   readonly #events: SealerEvents;
-  readonly #room: CopyRoom;
+  readonly #space: CopySpaceBudget;
   /** Open journal files, oldest first. The last one is the active file. */
   readonly #files: JournalFile[];
   /** Sequence number of the next journal file to copy. `#position` is the progress within that file. */
@@ -87,34 +87,34 @@ export class Sealer {
   #lastSeal: Seal | undefined;
   #copiedFiles = 0;
   /** The Raft groups that hard-link the next journal file, cached with that file's sequence number. */
-  #keeping: { readonly sequence: number; readonly groups: ReadonlySet<GroupId> } | undefined;
+  #linking: { readonly sequence: number; readonly groups: ReadonlySet<RaftGroupId> } | undefined;
   /**
    * IDs of the Raft groups seen in the file being copied. IDs are stored because a group can be dropped and
    * recreated.
    */
-  #touched = new Set<GroupId>();
+  #touched = new Set<RaftGroupId>();
   #running: Promise<void> | undefined;
   #waitWrites = 0;
   #stopped = false;
   #isCopying = false;
   /** The throttled journal write, which resumes after `bytesLeft` more bytes have been copied. */
-  #paced: { bytesLeft: number; resume(): void } | undefined;
+  #throttled: { bytesLeft: number; resume(): void } | undefined;
 
   constructor(options: SealerOptions, copier: SegmentCopier, files: JournalFile[], events: SealerEvents) {
     this.#options = options;
     this.#copier = copier;
     this.#files = files;
     this.#events = events;
-    this.#room = new CopyRoom(options.ballast);
+    this.#space = new CopySpaceBudget(options.ballast);
     this.#sequence = files[0]?.sequence ?? 1;
   }
 
   /** Starts copying or checkpointing if there is pending work. Call this after each journal write. */
-  look(): void {
+  poll(): void {
     if (this.#waitWrites > 0) this.#waitWrites -= 1;
     // When disk space is low, each check is more expensive, and `reportFreeSpace` starts the work often enough.
-    if (this.#waitWrites > 0 || this.#room.isTight) return;
-    if (this.#next !== undefined || this.#isDue) this.#begin();
+    if (this.#waitWrites > 0 || this.#space.isLow) return;
+    if (this.#next !== undefined || this.#isCheckpointDue) this.#start();
   }
 
   /**
@@ -123,14 +123,14 @@ export class Sealer {
    * While space is low, the sealer truncates superseded segments, deletes each journal file immediately after
    * copying it, and postpones copies that could fill the disk.
    */
-  tight(freeBytes: number | undefined): void {
-    this.#room.tell(freeBytes);
+  reportFreeSpace(freeBytes: number | undefined): void {
+    this.#space.setFreeBytes(freeBytes);
     this.#waitWrites = 0;
-    if (freeBytes === undefined) this.look();
-    else this.#begin();
+    if (freeBytes === undefined) this.poll();
+    else this.#start();
   }
 
-  #begin(): void {
+  #start(): void {
     if (this.#stopped) return;
     this.#running ??= this.#work().finally(() => {
       this.#running = undefined;
@@ -142,28 +142,28 @@ export class Sealer {
    * only after the same number of bytes has been copied. This bounds the amount of data that a restart must replay.
    * Writes are not throttled during a checkpoint, or while the disk has no space for segments.
    */
-  async pace(bytes: number): Promise<void> {
+  async throttle(bytes: number): Promise<void> {
     const backlog = (this.#files.at(-1)?.sequence ?? 0) - this.#sequence;
     if (backlog <= BACKLOG_FILES_MAX || !this.#isCopying || this.#stopped) return;
     await new Promise<void>((resolve) => {
-      this.#paced = { bytesLeft: bytes, resume: resolve };
+      this.#throttled = { bytesLeft: bytes, resume: resolve };
     });
   }
 
-  #letGo(): void {
-    this.#paced?.resume();
-    this.#paced = undefined;
+  #releaseThrottle(): void {
+    this.#throttled?.resume();
+    this.#throttled = undefined;
   }
 
   /** Stops the sealer and waits for the work in progress to complete. */
   async stop(): Promise<void> {
     this.#stopped = true;
-    this.#letGo();
+    this.#releaseThrottle();
     await this.#running;
   }
 
-  get #isDue(): boolean {
-    const isWanted = this.#room.isTight || this.#options.keeper.replacedBytes >= REPLACED_BYTES_MAX;
+  get #isCheckpointDue(): boolean {
+    const isWanted = this.#space.isLow || this.#options.replacer.replacedBytes >= REPLACED_BYTES_MAX;
     return this.#copiedFiles >= (isWanted ? 1 : this.#options.checkpointFiles);
   }
 
@@ -182,85 +182,85 @@ export class Sealer {
     const left = next.seal.end - this.#position;
     const wanted = isEstimate
       ? left
-      : Math.min(left, this.#events.wantedBytes(next.file, this.#keepingOf(next.file)));
+      : Math.min(left, this.#events.wantedBytes(next.file, this.#linkingGroupsOf(next.file)));
     return wanted + this.#copier.bufferedBytes;
   }
 
-  #keepingOf(file: JournalFile): ReadonlySet<GroupId> {
-    if (this.#keeping?.sequence !== file.sequence) {
-      this.#keeping = { sequence: file.sequence, groups: this.#events.keeping(file) };
+  #linkingGroupsOf(file: JournalFile): ReadonlySet<RaftGroupId> {
+    if (this.#linking?.sequence !== file.sequence) {
+      this.#linking = { sequence: file.sequence, groups: this.#events.linkingGroups(file) };
     }
-    return this.#keeping.groups;
+    return this.#linking.groups;
   }
 
   /**
    * Returns the next journal file to copy, or undefined if there is none or the disk has too little space for the
    * copy.
    */
-  #copyable(lentBytes: number): { readonly file: JournalFile; readonly seal: Seal } | undefined {
-    const hasRoom = this.#room.allows((isEstimate) => this.#wantedBytes(isEstimate), lentBytes);
-    return hasRoom ? this.#next : undefined;
+  #copyable(releasedBytes: number): { readonly file: JournalFile; readonly seal: Seal } | undefined {
+    const hasSpace = this.#space.allows((isEstimate) => this.#wantedBytes(isEstimate), releasedBytes);
+    return hasSpace ? this.#next : undefined;
   }
 
   async #work(): Promise<void> {
     try {
-      let hadRoom = await this.#hadRoom(0);
-      const isHeldUp = this.#next !== undefined && (!hadRoom || this.#copyable(0) === undefined);
-      const wantedBytes = isHeldUp ? this.#wantedBytes(false) : undefined;
-      const lentBytes = await this.#room.lend(wantedBytes, !hadRoom && this.#isDue);
-      if (lentBytes > 0) hadRoom = await this.#hadRoom(lentBytes);
+      let hadSpace = await this.#tryWork(0);
+      const isBlocked = this.#next !== undefined && (!hadSpace || this.#copyable(0) === undefined);
+      const wantedBytes = isBlocked ? this.#wantedBytes(false) : undefined;
+      const releasedBytes = await this.#space.releaseBallast(wantedBytes, !hadSpace && this.#isCheckpointDue);
+      if (releasedBytes > 0) hadSpace = await this.#tryWork(releasedBytes);
       // No data is lost, because the entries are still in the journal. Retry later.
-      if (!hadRoom) this.#waitWrites = RETRY_AFTER_WRITES;
+      if (!hadSpace) this.#waitWrites = RETRY_AFTER_WRITES;
     } catch (error) {
       if (!(error instanceof BellwetherError)) throw error;
       this.#events.failed(error);
     } finally {
       this.#isCopying = false;
-      this.#letGo();
+      this.#releaseThrottle();
     }
   }
 
   /** Runs all pending work. Returns false if the disk ran out of space. */
-  async #hadRoom(lentBytes: number): Promise<boolean> {
+  async #tryWork(releasedBytes: number): Promise<boolean> {
     try {
-      await this.#workWhile(lentBytes);
+      await this.#workWhile(releasedBytes);
       return true;
     } catch (error) {
-      if (ranOut(error)) return false;
+      if (isRetryableDiskFull(error)) return false;
       throw error;
     }
   }
 
-  async #workWhile(lentBytes: number): Promise<void> {
-    if (this.#room.isTight) {
-      this.#room.regained(await this.#options.spares.clear());
-      this.#room.regained(await this.#copier.emptySuperseded());
+  async #workWhile(releasedBytes: number): Promise<void> {
+    if (this.#space.isLow) {
+      this.#space.regained(await this.#options.spares.clear());
+      this.#space.regained(await this.#copier.emptySuperseded());
     }
     for (;;) {
-      if (this.#isDue) await this.#options.keeper.checkpoint(() => this.#checkpoint());
-      const next = this.#copyable(lentBytes);
+      if (this.#isCheckpointDue) await this.#options.replacer.checkpoint(() => this.#checkpoint());
+      const next = this.#copyable(releasedBytes);
       if (next === undefined) return;
-      await this.#copy(next.file, next.seal, lentBytes);
+      await this.#copy(next.file, next.seal, releasedBytes);
     }
   }
 
-  async #copy(file: JournalFile, seal: Seal, lentBytes: number): Promise<void> {
+  async #copy(file: JournalFile, seal: Seal, releasedBytes: number): Promise<void> {
     let wanted = WINDOW_BYTES;
     this.#isCopying = true;
     if (this.#position === FILE_HEADER_BYTES) {
-      if (this.#keepingOf(file).size > 0 && !(await this.#copier.canLink(file))) {
-        this.#keeping = { sequence: file.sequence, groups: new Set() };
+      if (this.#linkingGroupsOf(file).size > 0 && !(await this.#copier.canLink(file))) {
+        this.#linking = { sequence: file.sequence, groups: new Set() };
       }
-      this.#copier.begin(file, this.#keepingOf(file));
+      this.#copier.begin(file, this.#linkingGroupsOf(file));
     }
     while (this.#position < seal.end) {
       if (this.#copier.bufferedBytes >= BUFFERED_BYTES_MAX) await this.#copier.flush();
-      if (this.#copyable(lentBytes) === undefined) return;
+      if (this.#copyable(releasedBytes) === undefined) return;
       const window = Buffer.allocUnsafeSlow(Math.min(wanted, seal.end - this.#position));
       const { path } = file;
       const count = await attempt('read', path, () => readJournalFile(file, window, this.#position));
       if (count < window.length) throw storageCorrupt(path, this.#position + count, 'unexpected end of file');
-      wanted = await this.#sort(file, window, seal);
+      wanted = await this.#processWindow(file, window, seal);
     }
     await this.#copier.flush();
     const groups = [...this.#touched].map((id) => this.#copier.groups.get(id));
@@ -279,7 +279,7 @@ export class Sealer {
    * Passes the complete frames in a read buffer to the copier. Returns the size of the next read, which is large
    * enough for a frame that the buffer contains only partly.
    */
-  async #sort(file: JournalFile, window: Buffer, seal: Seal): Promise<number> {
+  async #processWindow(file: JournalFile, window: Buffer, seal: Seal): Promise<number> {
     let at = 0;
     for (;;) {
       const taken = this.#take(file, window, at, seal);
@@ -287,8 +287,8 @@ export class Sealer {
       this.#copied(taken.end - at);
       at = taken.end;
       if (at >= window.length || taken.nextFrameBytes > 0) {
-        const isPassing = at >= window.length + PASSED_BYTES_MIN;
-        return Math.max(isPassing ? PASSING_WINDOW_BYTES : WINDOW_BYTES, taken.nextFrameBytes);
+        const isSkipping = at >= window.length + SKIPPED_BYTES_MIN;
+        return Math.max(isSkipping ? SKIP_WINDOW_BYTES : WINDOW_BYTES, taken.nextFrameBytes);
       }
       // The fstat call yields to the event loop so that other work can run.
       await attempt('fstat', file.path, () => file.storage.size());
@@ -307,7 +307,7 @@ export class Sealer {
   ): { readonly end: number; readonly nextFrameBytes: number } {
     const header = emptyFrameHeader();
     let at = start;
-    for (let frames = 0; frames < TURN_FRAMES_MAX && at < window.length; frames++) {
+    for (let frames = 0; frames < FRAMES_PER_ITERATION_MAX && at < window.length; frames++) {
       const position = this.#position + at - start;
       const left = seal.end - position;
       const here = window.length - at;
@@ -319,21 +319,21 @@ export class Sealer {
       if (!isFrame || needed > here || !this.#copier.take(window, at, header, position)) {
         throw storageCorrupt(file.path, position, 'invalid frame');
       }
-      this.#touched.add(asGroupId(header.group));
+      this.#touched.add(asRaftGroupId(header.group));
       at += size;
     }
     return { end: at, nextFrameBytes: 0 };
   }
 
   #copied(bytes: number): void {
-    if (this.#paced === undefined) return;
-    this.#paced.bytesLeft -= bytes;
-    if (this.#paced.bytesLeft <= 0) this.#letGo();
+    if (this.#throttled === undefined) return;
+    this.#throttled.bytesLeft -= bytes;
+    if (this.#throttled.bytesLeft <= 0) this.#releaseThrottle();
   }
 
   async #checkpoint(): Promise<void> {
     this.#isCopying = false;
-    this.#letGo();
+    this.#releaseThrottle();
     const { fileSystem } = this.#options;
     const copier = this.#copier;
     invariant(this.#lastSeal !== undefined, 'a checkpoint must follow a copied journal file');
@@ -374,7 +374,7 @@ export class Sealer {
       const file = this.#files[0];
       if (file === undefined || file.sequence >= this.#sequence) break;
       this.#files.shift();
-      await spares.retire(file, this.#room.isTight);
+      await spares.retire(file, this.#space.isLow);
     }
     await attempt('fsync', directory, () => fileSystem.syncDirectory(directory));
   }

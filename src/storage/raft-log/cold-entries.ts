@@ -3,28 +3,28 @@ import { type ColdRun, decodeColdRun, planColdRuns } from './cold-read.js';
 import type { EntrySlot } from './entry-slot.js';
 import { type FileSystem, readFullySync } from '../fs/file-system.js';
 import { readJournalFile } from '../format/journal-file.js';
-import type { SampleCache } from '../segments/sample-cache.js';
-import type { SegmentKeeper } from '../segments/segment-keeper.js';
+import type { SegmentIndexCache } from '../segments/segment-index-cache.js';
+import type { SegmentReplacer } from '../segments/segment-replacer.js';
 import { errnoOf, storageFailed } from '../fs/storage-errors.js';
-import type { Reading, SegmentRequest } from '../segments/stored-log.js';
+import type { SegmentRead, SegmentRequest } from '../segments/stored-log.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { invariant, InvariantError } from '../../base/invariant.js';
-import type { Entry, GroupId, LogIndex } from '../../raft/types.js';
-import { DamagedSegmentError } from '../format/damaged-segment-error.js';
+import type { Entry, RaftGroupId, LogIndex } from '../../raft/types.js';
+import { CorruptSegmentError } from '../format/corrupt-segment-error.js';
 
 /** The dependencies needed to read and replace segments. */
 export interface SegmentAccess {
   readonly fileSystem: FileSystem;
-  readonly samples: SampleCache;
-  readonly keeper: () => SegmentKeeper;
+  readonly indexCache: SegmentIndexCache;
+  readonly replacer: () => SegmentReplacer;
 }
 
 export class ColdEntries {
-  readonly #group: GroupId;
+  readonly #group: RaftGroupId;
   readonly #onReadFailed: (error: BellwetherError) => void;
 
   /** @param onReadFailed Called when a read fails or returns corrupt journal data. */
-  constructor(group: GroupId, onReadFailed: (error: BellwetherError) => void) {
+  constructor(group: RaftGroupId, onReadFailed: (error: BellwetherError) => void) {
     this.#group = group;
     this.#onReadFailed = onReadFailed;
   }
@@ -70,7 +70,7 @@ export class ColdEntries {
    *
    * @throws STORAGE_FAILED or STORAGE_CORRUPT
    */
-  segmentsSync<T>({ fileSystem }: SegmentAccess, reading: Reading<T>): T {
+  segmentsSync<T>({ fileSystem }: SegmentAccess, reading: SegmentRead<T>): T {
     const read = ({ path, position, bytes }: SegmentRequest): Buffer => {
       const into = Buffer.allocUnsafeSlow(bytes);
       return into.subarray(0, fileSystem.readAtSync(path, into, position));
@@ -89,7 +89,7 @@ export class ColdEntries {
   }
 
   /** Asynchronous version of `segmentsSync`. Returns undefined if the segment was deleted during the read. */
-  async segments<T>({ fileSystem }: SegmentAccess, reading: Reading<T>): Promise<T | undefined> {
+  async segments<T>({ fileSystem }: SegmentAccess, reading: SegmentRead<T>): Promise<T | undefined> {
     let request: SegmentRequest | undefined;
     try {
       let step = reading.next();
@@ -111,11 +111,11 @@ export class ColdEntries {
    * Classifies a segment read error. Corruption and EIO affect only the segment. Other I/O errors stop the journal.
    */
   #segmentFailed(request: SegmentRequest | undefined, error: unknown): Error {
-    if (error instanceof DamagedSegmentError) return error;
+    if (error instanceof CorruptSegmentError) return error;
     if (request === undefined || errnoOf(error) !== 'EIO')
       return this.#readFailed(request?.path ?? '', error);
     const { path, segment, place } = request;
-    return new DamagedSegmentError(path, 'disk read error', segment, place);
+    return new CorruptSegmentError(path, 'disk read error', segment, place);
   }
 
   #readFailed(path: string, error: unknown): Error {

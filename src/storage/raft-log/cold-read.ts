@@ -12,7 +12,7 @@ import {
 } from '../format/journal-frame.js';
 import type { JournalFile } from '../format/journal-file.js';
 import { storageCorrupt } from '../fs/storage-errors.js';
-import { asLogIndex, type Entry, type GroupId, type LogIndex } from '../../raft/types.js';
+import { asLogIndex, type Entry, type RaftGroupId, type LogIndex } from '../../raft/types.js';
 import { invariant } from '../../base/invariant.js';
 
 /** Maximum size of one read, unless a single frame is larger. */
@@ -75,7 +75,7 @@ function coldRunFrom(
 export function decodeColdRun(
   run: ColdRun,
   bytes: Buffer,
-  group: GroupId,
+  group: RaftGroupId,
   slots: readonly EntrySlot[],
   firstIndex: LogIndex,
 ): Entry[] {

@@ -2,15 +2,15 @@
 import type { SegmentAccess } from './cold-entries.js';
 import type { PayloadCache } from './payload-cache.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
-import type { GroupId } from '../../raft/types.js';
-import type { DamagedSegmentError } from '../format/damaged-segment-error.js';
+import type { RaftGroupId } from '../../raft/types.js';
+import type { CorruptSegmentError } from '../format/corrupt-segment-error.js';
 
 export interface GroupLogContext {
   readonly cache: PayloadCache;
   /** Called when a read fails or returns corrupt journal data, which is a fatal storage error. */
   readonly onReadFailed: (error: BellwetherError) => void;
   /** Repairs a corrupt segment range. Rejects with the corruption error, or another error, if the repair fails. */
-  readonly mend: (group: GroupId, damage: DamagedSegmentError) => Promise<void>;
+  readonly repairSegment: (group: RaftGroupId, corruption: CorruptSegmentError) => Promise<void>;
   /** Access to segments, or undefined if entries are never copied into segments. */
   readonly segments?: SegmentAccess;
 }

@@ -12,7 +12,7 @@ import { LogReader } from './log-reader.js';
 import { SegmentRepair } from './segment-repair.js';
 import type { Segment } from '../format/segment.js';
 import { SegmentRewrite } from './segment-rewrite.js';
-import type { RecordTarget, StoredLog, Stretch } from '../segments/stored-log.js';
+import type { RecordTarget, StoredLog, EntryRange } from '../segments/stored-log.js';
 import type { StoredGroup } from '../segments/stored-group.js';
 import { invariant } from '../../base/invariant.js';
 import type { Snapshot } from '../../raft/log.js';
@@ -24,7 +24,7 @@ import {
   asTerm,
   type Entry,
   ENTRY_KIND,
-  type GroupId,
+  type RaftGroupId,
   type LogIndex,
   type Term,
 } from '../../raft/types.js';
@@ -43,7 +43,7 @@ interface Installed {
 
 /** The log of one Raft group. Instances are created by `Journal.createGroupLog` or during recovery. */
 export class GroupLog {
-  readonly group: GroupId;
+  readonly group: RaftGroupId;
   readonly #context: GroupLogContext;
   readonly #reader: LogReader;
   #terms = new Terms(asLogIndex(0), asTerm(0));
@@ -57,7 +57,7 @@ export class GroupLog {
   /** Entries and snapshots that are not yet submitted to the journal, in order. Some may already be truncated. */
   #unsubmitted: (EntrySlot | Installed)[] = [];
 
-  constructor(group: GroupId, context: GroupLogContext) {
+  constructor(group: RaftGroupId, context: GroupLogContext) {
     this.group = group;
     this.#context = context;
     this.#reader = new LogReader(this, context);
@@ -154,11 +154,11 @@ export class GroupLog {
    * entries.
    */
   install(snapshot: Snapshot): void {
-    this.#unsubmitted.push({ snapshot, replacedLog: this.#beginWith(snapshot) });
+    this.#unsubmitted.push({ snapshot, replacedLog: this.#applySnapshot(snapshot) });
   }
 
   /** Returns the reason why `snapshot` cannot be installed, or undefined if it can. */
-  objectionTo({ index, term, membership }: Snapshot): string | undefined {
+  snapshotConflict({ index, term, membership }: Snapshot): string | undefined {
     const present = this.firstIndex - 1;
     if (index === 0 || term === 0)
       return `the snapshot has index ${index} and term ${term}, but both must be positive`;
@@ -168,8 +168,8 @@ export class GroupLog {
         ? `the snapshot at index ${index} has a different term than the existing snapshot`
         : undefined;
     }
-    const inForce = this.#memberships.findLast((logged) => logged.index <= index)?.membership;
-    const known = inForce ?? this.#snapshot?.membership;
+    const active = this.#memberships.findLast((logged) => logged.index <= index)?.membership;
+    const known = active ?? this.#snapshot?.membership;
     if (known === undefined || sameMembers(known, membership)) return undefined;
     return `the snapshot at index ${index} has a different membership than the log`;
   }
@@ -196,8 +196,8 @@ export class GroupLog {
    * @param repairsEntries Whether to repair corrupt entries from other replicas before returning. If false, or if
    * the repair fails, the read is rejected with the corruption error.
    */
-  readEntries(from: LogIndex, to: LogIndex, bytesMax: number, mendsEntries = true): Promise<Entry[]> {
-    return this.#reader.readEntries(from, to, bytesMax, mendsEntries);
+  readEntries(from: LogIndex, to: LogIndex, bytesMax: number, repairsEntries = true): Promise<Entry[]> {
+    return this.#reader.readEntries(from, to, bytesMax, repairsEntries);
   }
 
   /**
@@ -207,8 +207,8 @@ export class GroupLog {
    * @returns A range whose `next` equals `from` if the entries were truncated, replaced or discarded during the
    * read.
    */
-  readStretch(from: LogIndex, to: LogIndex, bytesMax: number): Promise<Stretch> {
-    return this.#reader.readStretch(from, to, bytesMax, true);
+  readRange(from: LogIndex, to: LogIndex, bytesMax: number): Promise<EntryRange> {
+    return this.#reader.readRange(from, to, bytesMax, true);
   }
 
   /** Starts writing a new segment that will replace the consecutive segments in `old`. */
@@ -277,11 +277,11 @@ export class GroupLog {
     this.#slots = this.#slots.slice(moved.length);
     this.#stored = stored;
     this.#storedLast = asLogIndex(this.#storedLast + moved.length);
-    this.#forget(moved);
+    this.#release(moved);
   }
 
   /** Returns the count and total payload size of the entries that are stored only in the given journal file. */
-  partIn(file: JournalFile): { readonly entries: number; readonly bytes: number } {
+  usageIn(file: JournalFile): { readonly entries: number; readonly bytes: number } {
     const slots = this.#slots.filter((slot) => slot.file === file);
     return { entries: slots.length, bytes: slots.reduce((sum, slot) => sum + slot.payloadBytes, 0) };
   }
@@ -297,7 +297,7 @@ export class GroupLog {
 
   /** Installs a snapshot found in the journal during recovery. Returns whether it replaced the whole log. */
   restoreSnapshot(snapshot: Snapshot): boolean {
-    return this.#beginWith(snapshot);
+    return this.#applySnapshot(snapshot);
   }
 
   /** Clears the log when its Raft group is dropped. Called by the journal. */
@@ -310,18 +310,18 @@ export class GroupLog {
   }
 
   /** Makes `snapshot` the start of the log. Returns whether the whole log was replaced. */
-  #beginWith(snapshot: Snapshot): boolean {
-    const objection = this.objectionTo(snapshot);
-    invariant(objection === undefined, 'an installed snapshot must be consistent with the log', {
+  #applySnapshot(snapshot: Snapshot): boolean {
+    const conflict = this.snapshotConflict(snapshot);
+    invariant(conflict === undefined, 'an installed snapshot must be consistent with the log', {
       group: this.group,
-      objection,
+      objection: conflict,
     });
     const { index, term } = snapshot;
     const keepsRest = this.#holds(index, term);
     if (keepsRest) {
-      this.#forget(this.#slots.splice(0, Math.max(0, index - this.#storedLast)));
+      this.#release(this.#slots.splice(0, Math.max(0, index - this.#storedLast)));
       this.#memberships = this.#memberships.filter((logged) => logged.index > index);
-      this.#terms.beginAfter(index, term);
+      this.#terms.compactTo(index, term);
       this.#storedLast = asLogIndex(Math.max(this.#storedLast, index));
     } else {
       this.#truncateFrom(this.firstIndex);
@@ -354,14 +354,14 @@ export class GroupLog {
   #truncateFrom(index: LogIndex): void {
     invariant(index >= this.firstIndex, 'truncation must be within the log', { group: this.group, index });
     const gone = this.#slots.splice(Math.max(0, index - this.#storedLast - 1));
-    this.#forget(gone);
+    this.#release(gone);
     if (index <= this.#storedLast) this.#storedLast = asLogIndex(index - 1);
-    if (index <= this.lastIndex + gone.length) this.#terms.cutFrom(index);
-    this.#reader.cutFrom(index);
+    if (index <= this.lastIndex + gone.length) this.#terms.truncateFrom(index);
+    this.#reader.truncatedFrom(index);
     while ((this.#memberships.at(-1)?.index ?? -1) >= index) this.#memberships.pop();
   }
 
-  #forget(slots: readonly EntrySlot[]): void {
+  #release(slots: readonly EntrySlot[]): void {
     for (const slot of slots) {
       slot.live = false;
       this.#context.cache.remove(slot);

@@ -1,22 +1,22 @@
 /** Reads a range of a Raft group's log, first from segments and then from the journal tail. */
 import { ColdEntries, type SegmentAccess } from './cold-entries.js';
 import type { EntrySlot } from './entry-slot.js';
-import { FoundEntries } from './found-entries.js';
+import { EntryAccumulator } from './entry-accumulator.js';
 import type { GroupLogContext } from './group-log-context.js';
-import type { Reading, RecordTarget, StoredLog, Stretch } from '../segments/stored-log.js';
+import type { SegmentRead, RecordTarget, StoredLog, EntryRange } from '../segments/stored-log.js';
 import { invariant } from '../../base/invariant.js';
 import {
   asLogIndex,
   type Entry,
   ENTRY_KIND,
-  type GroupId,
+  type RaftGroupId,
   type LogIndex,
   type Term,
 } from '../../raft/types.js';
-import { DamagedSegmentError } from '../format/damaged-segment-error.js';
+import { CorruptSegmentError } from '../format/corrupt-segment-error.js';
 
 /** Maximum number of repairs during one read. Each repair covers a range of entries or a segment's index. */
-const MENDS_MAX = 5;
+const REPAIRS_MAX = 5;
 
 /** Minimum remaining byte budget for another disk read once the result contains at least one entry. */
 const MORE_BYTES_MIN = 65_536;
@@ -26,19 +26,19 @@ const MORE_BYTES_MIN = 65_536;
  */
 const CLEANED_ENTRIES_MAX = 8_192;
 
-const NOTHING = new Uint8Array(0);
+const EMPTY_PAYLOAD = new Uint8Array(0);
 
 /**
  * An asynchronous read in progress. `truncatedAt` is the lowest index at which the log was truncated during the
  * read.
  */
 interface Reader {
-  cutAt: number;
+  truncatedAt: number;
 }
 
 /** The part of `GroupLog` that `LogReader` uses. */
 interface ReadableLog {
-  readonly group: GroupId;
+  readonly group: RaftGroupId;
   readonly firstIndex: LogIndex;
   readonly lastIndex: LogIndex;
   readonly stored: StoredLog | undefined;
@@ -52,40 +52,46 @@ export class LogReader {
   readonly #log: ReadableLog;
   readonly #access: SegmentAccess | undefined;
   readonly #cold: ColdEntries;
-  readonly #mend: GroupLogContext['mend'];
+  readonly #repairSegment: GroupLogContext['repairSegment'];
   readonly #readers = new Set<Reader>();
 
-  constructor(log: ReadableLog, { segments, onReadFailed, mend }: GroupLogContext) {
+  constructor(log: ReadableLog, { segments, onReadFailed, repairSegment }: GroupLogContext) {
     this.#log = log;
     this.#access = segments;
     this.#cold = new ColdEntries(log.group, onReadFailed);
-    this.#mend = mend;
+    this.#repairSegment = repairSegment;
   }
 
   entries(from: LogIndex, to: LogIndex, bytesMax: number): Entry[] {
-    const found = new FoundEntries(from, bytesMax);
+    const found = new EntryAccumulator(from, bytesMax);
     this.#checkRange(from, to);
     const last = this.#lastOf(from, to);
-    while (found.next < last && found.hasRoom) {
+    while (found.next < last && found.hasCapacity) {
       if (found.next > this.#log.storedLastIndex) {
         const slots = this.#log.slotsWithin(found.next, last, found.bytesLeft);
-        found.add(stretchOf(this.#cold.slotsSync(slots, found.next), found.next));
+        found.add(rangeOf(this.#cold.slotsSync(slots, found.next), found.next));
         break;
       }
       const { access, stored, end } = this.#storedPart(last);
-      const reading = stored.entries(found.next, end, found.bytesLeft, access.samples);
+      const reading = stored.entries(found.next, end, found.bytesLeft, access.indexCache);
       try {
         found.add(this.#cold.segmentsSync(access, reading));
       } catch (error) {
-        if (error instanceof DamagedSegmentError) this.#mend(this.#log.group, error).catch(() => undefined);
+        if (error instanceof CorruptSegmentError)
+          this.#repairSegment(this.#log.group, error).catch(() => undefined);
         throw error;
       }
     }
-    return this.#filled(from, found);
+    return this.#fillGaps(from, found);
   }
 
-  async readEntries(from: LogIndex, to: LogIndex, bytesMax: number, mendsEntries: boolean): Promise<Entry[]> {
-    return this.#filled(from, await this.readStretch(from, this.#lastOf(from, to), bytesMax, mendsEntries));
+  async readEntries(
+    from: LogIndex,
+    to: LogIndex,
+    bytesMax: number,
+    repairsEntries: boolean,
+  ): Promise<Entry[]> {
+    return this.#fillGaps(from, await this.readRange(from, this.#lastOf(from, to), bytesMax, repairsEntries));
   }
 
   /**
@@ -102,7 +108,7 @@ export class LogReader {
    * Inserts a no-op with the original term for each entry removed by log compaction, so that followers receive a
    * contiguous log.
    */
-  #filled(from: LogIndex, { entries, next }: Stretch): Entry[] {
+  #fillGaps(from: LogIndex, { entries, next }: EntryRange): Entry[] {
     if (entries.length === next - from) return [...entries];
     const filled: Entry[] = [];
     let nth = 0;
@@ -115,20 +121,30 @@ export class LogReader {
       }
       // A snapshot discarded the entry during the read.
       if (index < this.#log.firstIndex) break;
-      filled.push({ index, term: this.#log.termAt(index), kind: ENTRY_KIND.NOOP, payload: NOTHING });
+      filled.push({ index, term: this.#log.termAt(index), kind: ENTRY_KIND.NOOP, payload: EMPTY_PAYLOAD });
     }
     return filled;
   }
 
-  async readStretch(from: LogIndex, to: LogIndex, bytesMax: number, mendsEntries: boolean): Promise<Stretch> {
+  async readRange(
+    from: LogIndex,
+    to: LogIndex,
+    bytesMax: number,
+    repairsEntries: boolean,
+  ): Promise<EntryRange> {
     this.#checkRange(from, to);
-    const reader: Reader = { cutAt: Infinity };
+    const reader: Reader = { truncatedAt: Infinity };
     this.#readers.add(reader);
     try {
-      const { entries, next } = await this.#read(reader, to, new FoundEntries(from, bytesMax), mendsEntries);
-      if (next <= reader.cutAt) return { entries, next };
-      const left = entries.filter(({ index }) => index < reader.cutAt);
-      return { entries: left, next: asLogIndex(Math.max(from, reader.cutAt)) };
+      const { entries, next } = await this.#read(
+        reader,
+        to,
+        new EntryAccumulator(from, bytesMax),
+        repairsEntries,
+      );
+      if (next <= reader.truncatedAt) return { entries, next };
+      const left = entries.filter(({ index }) => index < reader.truncatedAt);
+      return { entries: left, next: asLogIndex(Math.max(from, reader.truncatedAt)) };
     } finally {
       this.#readers.delete(reader);
     }
@@ -137,45 +153,50 @@ export class LogReader {
   async locate(index: LogIndex, target: RecordTarget): Promise<LogIndex> {
     if (index > this.#log.storedLastIndex || index < this.#log.firstIndex) return index;
     const { access, stored } = this.#storedPart(index);
-    const found = await this.#segments(access, () => stored.locate(index, target, access.samples));
+    const found = await this.#segments(access, () => stored.locate(index, target, access.indexCache));
     return found ?? index;
   }
 
   /** Notifies reads in progress that the entries at and after `index` were truncated and must not be returned. */
-  cutFrom(index: LogIndex): void {
-    for (const reader of this.#readers) reader.cutAt = Math.min(reader.cutAt, index);
+  truncatedFrom(index: LogIndex): void {
+    for (const reader of this.#readers) reader.truncatedAt = Math.min(reader.truncatedAt, index);
   }
 
   /** Runs a segment read. If it finds corruption, repairs the segment and retries. */
   async #segments<T>(
     access: SegmentAccess,
-    reading: () => Reading<T>,
-    mendsEntries = true,
+    reading: () => SegmentRead<T>,
+    repairsEntries = true,
   ): Promise<T | undefined> {
-    for (let mends = 0; ; mends++) {
+    for (let repairs = 0; ; repairs++) {
       try {
         return await this.#cold.segments(access, reading());
       } catch (error) {
-        if (!(error instanceof DamagedSegmentError) || mends === MENDS_MAX) throw error;
-        if (error.place !== undefined && !mendsEntries) throw error;
-        await this.#mend(this.#log.group, error);
+        if (!(error instanceof CorruptSegmentError) || repairs === REPAIRS_MAX) throw error;
+        if (error.place !== undefined && !repairsEntries) throw error;
+        await this.#repairSegment(this.#log.group, error);
       }
     }
   }
 
-  async #read(reader: Reader, to: LogIndex, found: FoundEntries, mendsEntries: boolean): Promise<Stretch> {
+  async #read(
+    reader: Reader,
+    to: LogIndex,
+    found: EntryAccumulator,
+    repairsEntries: boolean,
+  ): Promise<EntryRange> {
     const log = this.#log;
-    const isThere = (): boolean => found.next < reader.cutAt && found.next >= log.firstIndex;
+    const isThere = (): boolean => found.next < reader.truncatedAt && found.next >= log.firstIndex;
     const isWorthIt = (): boolean => found.entries.length === 0 || found.bytesLeft >= MORE_BYTES_MIN;
-    while (found.next < to && found.hasRoom && isThere() && isWorthIt()) {
+    while (found.next < to && found.hasCapacity && isThere() && isWorthIt()) {
       if (found.next > log.storedLastIndex) {
         const slots = log.slotsWithin(found.next, to, found.bytesLeft);
-        found.add(stretchOf(await this.#cold.slots(slots, found.next), found.next));
+        found.add(rangeOf(await this.#cold.slots(slots, found.next), found.next));
         break;
       }
       const { access, stored, end } = this.#storedPart(to);
-      const reading = () => stored.entries(found.next, end, found.bytesLeft, access.samples);
-      const read = await this.#segments(access, reading, mendsEntries);
+      const reading = () => stored.entries(found.next, end, found.bytesLeft, access.indexCache);
+      const read = await this.#segments(access, reading, repairsEntries);
       // The result is undefined if the segment was deleted or replaced during the read.
       if (read !== undefined) found.add(read);
     }
@@ -206,6 +227,6 @@ export class LogReader {
 }
 
 /** Wraps contiguous entries in an `EntryRange`. */
-function stretchOf(entries: readonly Entry[], from: LogIndex): Stretch {
+function rangeOf(entries: readonly Entry[], from: LogIndex): EntryRange {
   return { entries, next: asLogIndex(from + entries.length) };
 }

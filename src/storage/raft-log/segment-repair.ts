@@ -6,11 +6,11 @@
 import type { SegmentAccess } from './cold-entries.js';
 import { frameBytes } from '../format/journal-frame.js';
 import {
-  decodeSample,
-  encodeSample,
-  type FramePlace,
+  decodeIndexEntry,
+  encodeIndexEntry,
+  type FrameLocation,
   indexPath,
-  SAMPLE_BYTES,
+  INDEX_ENTRY_BYTES,
   type Segment,
   segmentPath,
 } from '../format/segment.js';
@@ -18,13 +18,13 @@ import { segmentFrame } from '../segments/segment-frame.js';
 import { attempt, errnoOf } from '../fs/storage-errors.js';
 import type { StoredLog } from '../segments/stored-log.js';
 import { asLogIndex, type Entry, type LogIndex } from '../../raft/types.js';
-import { DamagedSegmentError } from '../format/damaged-segment-error.js';
+import { CorruptSegmentError } from '../format/corrupt-segment-error.js';
 
 /** Number of bytes checked in one repair step, unless a single frame is larger. */
 const STEP_BYTES = 1_048_576;
 
 /** Repaired bytes to write at `position`. */
-interface Mended {
+interface Patch {
   readonly frame: Buffer;
   readonly position: number;
 }
@@ -52,14 +52,18 @@ export class SegmentRepair {
    * @throws CorruptSegmentError if the first corrupt entry is unavailable or the fetched entry does not fit.
    * @throws STORAGE_FAILED, or any error from `fetch`.
    */
-  async entries(segment: Segment, start: FramePlace, fetch: EntryFetch): Promise<FramePlace | undefined> {
+  async entries(
+    segment: Segment,
+    start: FrameLocation,
+    fetch: EntryFetch,
+  ): Promise<FrameLocation | undefined> {
     if (segment.isRemoved) return undefined;
     const path = segmentPath(this.#stored.directory, segment);
     const left = segment.bytes - start.position;
     let bytes = await this.#read(path, start.position, Math.min(STEP_BYTES, left));
     const first = this.#stored.frameAt(segment, bytes, 0, start);
     if (typeof first === 'number') bytes = await this.#read(path, start.position, first);
-    const mended: Mended[] = [];
+    const patches: Patch[] = [];
     let fetched: readonly Entry[] = [];
     let { index } = start;
     let at = 0;
@@ -68,7 +72,7 @@ export class SegmentRepair {
       const found = this.#stored.frameAt(segment, bytes, at, place);
       if (typeof found === 'number') break;
       if (found === undefined) {
-        const next = await this.#behindOthers(segment, bytes, place, at);
+        const next = await this.#skipOtherFrames(segment, bytes, place, at);
         if (next !== undefined) {
           at = next - start.position;
           continue;
@@ -78,13 +82,13 @@ export class SegmentRepair {
         const { group } = this.#stored;
         const frame = entry && segmentFrame(entry, { group, seed: this.#stored.seedOf(segment) });
         if (frame === undefined || frame.length > left - at) {
-          if (mended.length > 0) break;
+          if (patches.length > 0) break;
           const what = entry
             ? `entry ${index} from another replica does not fit in the segment`
             : `entry ${index} is not currently available from any other replica`;
-          throw new DamagedSegmentError(path, what, segment, place);
+          throw new CorruptSegmentError(path, what, segment, place);
         }
-        mended.push({ frame, position: place.position });
+        patches.push({ frame, position: place.position });
         at += frame.length;
       } else {
         at += frameBytes(found.payload.length);
@@ -92,7 +96,7 @@ export class SegmentRepair {
       }
       index = asLogIndex(index + 1);
     }
-    await this.#write(path, segment, mended);
+    await this.#write(path, segment, patches);
     return at < left && index <= segment.last ? { index, position: start.position + at } : undefined;
   }
 
@@ -103,24 +107,25 @@ export class SegmentRepair {
    * @returns The indexed location from which to scan for the Raft entry at `from` or a later one.
    * @throws STORAGE_FAILED
    */
-  async samples(segment: Segment, from: LogIndex): Promise<FramePlace> {
+  async indexEntries(segment: Segment, from: LogIndex): Promise<FrameLocation> {
     const { seed } = this.#stored;
     const path = this.#indexPath(segment);
     const bytes = await this.#read(path, 0, segment.indexBytes);
-    let before = encodeSample({ index: segment.first, position: 0, offset: 0, maxTimestampMs: 0 }, seed);
-    let start: FramePlace = { index: segment.first, position: 0 };
-    let isDamaged = false;
-    for (let at = 0; at < bytes.length; at += SAMPLE_BYTES) {
-      const sample = decodeSample(bytes, at, seed);
-      if (sample === undefined) {
+    let before = encodeIndexEntry({ index: segment.first, position: 0, offset: 0, maxTimestampMs: 0 }, seed);
+    let start: FrameLocation = { index: segment.first, position: 0 };
+    let isCorrupt = false;
+    for (let at = 0; at < bytes.length; at += INDEX_ENTRY_BYTES) {
+      const indexEntry = decodeIndexEntry(bytes, at, seed);
+      if (indexEntry === undefined) {
         before.copy(bytes, at);
-        isDamaged = true;
-      } else if (sample.index <= from) start = { index: asLogIndex(sample.index), position: sample.position };
-      before = bytes.subarray(at, at + SAMPLE_BYTES);
+        isCorrupt = true;
+      } else if (indexEntry.index <= from)
+        start = { index: asLogIndex(indexEntry.index), position: indexEntry.position };
+      before = bytes.subarray(at, at + INDEX_ENTRY_BYTES);
     }
-    if (!isDamaged) return start;
+    if (!isCorrupt) return start;
     await this.#write(path, segment, [{ frame: bytes, position: 0 }]);
-    this.#access.samples.forget(segment);
+    this.#access.indexCache.evict(segment);
     return start;
   }
 
@@ -130,21 +135,21 @@ export class SegmentRepair {
    * @throws CorruptSegmentError if corruption makes it impossible to tell which group owns the frame. A repair
    * could then overwrite another group's data.
    */
-  async #behindOthers(
+  async #skipOtherFrames(
     segment: Segment,
     bytes: Buffer,
-    place: FramePlace,
+    place: FrameLocation,
     at: number,
   ): Promise<number | undefined> {
-    const next = this.#stored.behindOthers(segment, undefined, bytes, place, at);
+    const next = this.#stored.skipOtherFrames(segment, undefined, bytes, place, at);
     const isOurs = segment.journal === undefined || this.#stored.hasHeaderOf(place.index, segment, bytes, at);
     if (next !== undefined || isOurs) return next;
-    const samples = await this.#read(this.#indexPath(segment), 0, segment.indexBytes);
-    if (hasMendedSample(samples)) {
+    const indexEntries = await this.#read(this.#indexPath(segment), 0, segment.indexBytes);
+    if (hasRepairedIndexEntry(indexEntries)) {
       const text = `the position of entry ${place.index} cannot be determined`;
-      throw new DamagedSegmentError(segmentPath(this.#stored.directory, segment), text, segment, place);
+      throw new CorruptSegmentError(segmentPath(this.#stored.directory, segment), text, segment, place);
     }
-    return this.#stored.behindOthers(segment, samples, bytes, place, at);
+    return this.#stored.skipOtherFrames(segment, indexEntries, bytes, place, at);
   }
 
   #indexPath(segment: Segment): string {
@@ -165,11 +170,11 @@ export class SegmentRepair {
     return into;
   }
 
-  async #write(path: string, segment: Segment, mended: readonly Mended[]): Promise<void> {
-    if (mended.length === 0 || segment.isRemoved) return;
+  async #write(path: string, segment: Segment, patches: readonly Patch[]): Promise<void> {
+    if (patches.length === 0 || segment.isRemoved) return;
     const file = await attempt('open', path, () => this.#access.fileSystem.open(path, { create: false }));
     try {
-      for (const { frame, position } of mended) {
+      for (const { frame, position } of patches) {
         await attempt('write', path, () => file.write([frame], position));
       }
       await attempt('fdatasync', path, () => file.sync());
@@ -183,9 +188,10 @@ export class SegmentRepair {
  * Returns whether an index has been repaired, which `SegmentRepair.indexEntries` leaves visible as a duplicate index
  * entry.
  */
-function hasMendedSample(samples: Buffer): boolean {
-  for (let at = SAMPLE_BYTES; at < samples.length; at += SAMPLE_BYTES) {
-    if (samples.compare(samples, at - SAMPLE_BYTES, at, at, at + SAMPLE_BYTES) === 0) return true;
+function hasRepairedIndexEntry(indexEntries: Buffer): boolean {
+  for (let at = INDEX_ENTRY_BYTES; at < indexEntries.length; at += INDEX_ENTRY_BYTES) {
+    if (indexEntries.compare(indexEntries, at - INDEX_ENTRY_BYTES, at, at, at + INDEX_ENTRY_BYTES) === 0)
+      return true;
   }
   return false;
 }

@@ -8,15 +8,15 @@
 import type { SegmentAccess } from './cold-entries.js';
 import type { FileSystem } from '../fs/file-system.js';
 import {
-  type Cleaned,
-  encodeSample,
+  type CompactionProgress,
+  encodeIndexEntry,
   indexPath,
-  SAMPLE_SPACING_BYTES,
+  INDEX_INTERVAL_BYTES,
   type Segment,
   segmentPath,
 } from '../format/segment.js';
 import { segmentFrame } from '../segments/segment-frame.js';
-import { ifThere } from '../segments/segment-files.js';
+import { removeIfExists } from '../segments/segment-files.js';
 import { attempt } from '../fs/storage-errors.js';
 import { maxTimestampOf, nextOffsetOf } from '../segments/stored-group.js';
 import type { StoredLog } from '../segments/stored-log.js';
@@ -24,9 +24,9 @@ import { invariant } from '../../base/invariant.js';
 import type { Entry } from '../../raft/types.js';
 
 /** Number of bytes written and fsynced at a time. Each of these fsyncs delays the journal's fsyncs. */
-const PIECE_BYTES = 1_048_576;
+const FLUSH_BYTES = 1_048_576;
 /** Number of index entries written and fsynced at a time. For some segments, this covers the whole index. */
-const PIECE_SAMPLES = 16_384;
+const FLUSH_INDEX_ENTRIES = 16_384;
 
 export class SegmentRewrite {
   readonly #access: SegmentAccess;
@@ -34,9 +34,9 @@ export class SegmentRewrite {
   readonly #old: readonly Segment[];
   readonly #segment: Segment;
   #frames: Buffer[] = [];
-  #samples: Buffer[] = [];
+  #indexEntries: Buffer[] = [];
   #bufferedBytes = 0;
-  #unsampledBytes = SAMPLE_SPACING_BYTES;
+  #bytesSinceIndexEntry = INDEX_INTERVAL_BYTES;
   /** Offset after the last record added, or 0 before the first record. */
   #nextOffset = 0;
 
@@ -51,7 +51,7 @@ export class SegmentRewrite {
     this.#stored = stored;
     this.#old = old;
     this.#segment = {
-      number: access.keeper().begin(stored),
+      number: access.replacer().begin(stored),
       first: first.first,
       last: last.last,
       bytes: 0,
@@ -72,19 +72,19 @@ export class SegmentRewrite {
     const segment = this.#segment;
     const frame = segmentFrame(entry, this.#stored);
     const next = nextOffsetOf(kind, payload);
-    if (this.#unsampledBytes >= SAMPLE_SPACING_BYTES) {
+    if (this.#bytesSinceIndexEntry >= INDEX_INTERVAL_BYTES) {
       const position = segment.bytes + this.#bufferedBytes;
       const offset = next === undefined ? this.#nextOffset : Number(payload.readBigUInt64BE(0));
-      const sample = { index, position, offset, maxTimestampMs: segment.maxTimestampMs };
-      this.#samples.push(encodeSample(sample, this.#stored.seed));
-      this.#unsampledBytes = 0;
+      const indexEntry = { index, position, offset, maxTimestampMs: segment.maxTimestampMs };
+      this.#indexEntries.push(encodeIndexEntry(indexEntry, this.#stored.seed));
+      this.#bytesSinceIndexEntry = 0;
     }
     this.#nextOffset = next ?? this.#nextOffset;
     segment.maxTimestampMs = Math.max(segment.maxTimestampMs, maxTimestampOf(kind, payload));
     this.#frames.push(frame);
     this.#bufferedBytes += frame.length;
-    this.#unsampledBytes += frame.length;
-    if (this.#bufferedBytes >= PIECE_BYTES) await this.#flush();
+    this.#bytesSinceIndexEntry += frame.length;
+    if (this.#bufferedBytes >= FLUSH_BYTES) await this.#flush();
   }
 
   /**
@@ -93,29 +93,29 @@ export class SegmentRewrite {
    *
    * @throws STORAGE_FAILED
    */
-  async finish(cleaned: Cleaned): Promise<boolean> {
-    const { fileSystem, samples, keeper } = this.#access;
+  async finish(cleaned: CompactionProgress): Promise<boolean> {
+    const { fileSystem, indexCache, replacer } = this.#access;
     const { directory } = this.#stored;
     await this.#flush();
-    await this.#flushSamples();
+    await this.#flushIndex();
     await attempt('fsync', directory, () => fileSystem.syncDirectory(directory));
-    const isReplaced = await keeper().replace(this.#stored, this.#old, { ...this.#segment, cleaned });
+    const isReplaced = await replacer().replace(this.#stored, this.#old, { ...this.#segment, cleaned });
     if (!isReplaced) return false;
-    for (const segment of this.#old) samples.forget(segment);
-    keeper().end(this.#segment.number);
+    for (const segment of this.#old) indexCache.evict(segment);
+    replacer().end(this.#segment.number);
     return true;
   }
 
   /** Deletes the new segment's files. Call this if `finish` is not called or does not succeed. */
   async abandon(): Promise<void> {
-    const { fileSystem, keeper } = this.#access;
+    const { fileSystem, replacer } = this.#access;
     const { directory } = this.#stored;
     try {
       for (const path of [segmentPath(directory, this.#segment), indexPath(directory, this.#segment)]) {
-        await ifThere(() => fileSystem.remove(path), path);
+        await removeIfExists(() => fileSystem.remove(path), path);
       }
     } finally {
-      keeper().end(this.#segment.number);
+      replacer().end(this.#segment.number);
     }
   }
 
@@ -126,16 +126,16 @@ export class SegmentRewrite {
     segment.bytes += this.#bufferedBytes;
     this.#frames = [];
     this.#bufferedBytes = 0;
-    if (this.#samples.length >= PIECE_SAMPLES) await this.#flushSamples();
+    if (this.#indexEntries.length >= FLUSH_INDEX_ENTRIES) await this.#flushIndex();
   }
 
-  async #flushSamples(): Promise<void> {
+  async #flushIndex(): Promise<void> {
     const segment = this.#segment;
-    const samples = Buffer.concat(this.#samples);
+    const indexCache = Buffer.concat(this.#indexEntries);
     const path = indexPath(this.#stored.directory, segment);
-    await appendTo(this.#access.fileSystem, path, [samples], segment.indexBytes);
-    segment.indexBytes += samples.length;
-    this.#samples = [];
+    await appendTo(this.#access.fileSystem, path, [indexCache], segment.indexBytes);
+    segment.indexBytes += indexCache.length;
+    this.#indexEntries = [];
   }
 }
 

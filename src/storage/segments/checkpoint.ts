@@ -15,20 +15,20 @@
 import { crc32 } from '../format/crc32.js';
 
 import type { FileSystem } from '../fs/file-system.js';
-import type { FormCheck } from '../format/form-check.js';
+import type { FormatValidator } from '../format/format-validator.js';
 import type { Seal } from '../format/journal-file.js';
-import { journalPart } from '../format/segment.js';
+import { linkedJournalFile } from '../format/segment.js';
 import {
   decodeSnapshotPayload,
   encodeSnapshotPayload,
   unknownSnapshotPayload,
 } from '../format/snapshot-frame.js';
-import { attempt, ofAnotherRelease, storageCorrupt } from '../fs/storage-errors.js';
+import { attempt, unsupportedFormatError, storageCorrupt } from '../fs/storage-errors.js';
 import { StoredGroup } from './stored-group.js';
-import { decodeMembership, encodeMembership, unknownMembership } from '../../raft/membership.js';
+import { decodeMembership, encodeMembership, checkMembershipFormat } from '../../raft/membership.js';
 import { type TermRun } from '../../raft/terms.js';
-import { asGroupId, asLogIndex, asTerm, type GroupId } from '../../raft/types.js';
-import { type UnknownForm, unknownVersion } from '../../raft/unknown-form.js';
+import { asRaftGroupId, asLogIndex, asTerm, type RaftGroupId } from '../../raft/types.js';
+import { type UnsupportedFormat, checkFormatVersion } from '../../raft/unsupported-format.js';
 
 const MAGIC = Buffer.from('BWCHKPNT', 'latin1');
 const FORMAT_VERSION = 1;
@@ -82,10 +82,10 @@ export interface Checkpoint {
   /** End position of the last journal file that the checkpoint covers. */
   readonly seal: Seal;
   readonly nextSegment: number;
-  readonly groups: Map<GroupId, StoredGroup>;
+  readonly groups: Map<RaftGroupId, StoredGroup>;
 }
 
-export interface CheckpointPlace {
+export interface CheckpointLocation {
   readonly fileSystem: FileSystem;
   /** The journal directory. */
   readonly directory: string;
@@ -102,7 +102,7 @@ export function checkpointPath(directory: string): string {
  *
  * @throws STORAGE_FAILED, in which case the previous checkpoint remains valid.
  */
-export async function writeCheckpoint(place: CheckpointPlace, checkpoint: Checkpoint): Promise<void> {
+export async function writeCheckpoint(place: CheckpointLocation, checkpoint: Checkpoint): Promise<void> {
   const { fileSystem, directory, incarnation } = place;
   const path = checkpointPath(directory);
   const temporary = `${path}.tmp`;
@@ -143,12 +143,12 @@ function* slices(checkpoint: Checkpoint, seed: number): Generator<{ buffers: Buf
 
 function* parts({ sequence, seal, nextSegment, groups }: Checkpoint): Generator<Uint8Array> {
   const { end: previousEnd, nextBatch } = seal;
-  const isOfFirstForm = [...groups.values()].every(({ log }) =>
+  const isFirstVersion = [...groups.values()].every(({ log }) =>
     log.segments.every(({ journal, cleaned }) => journal === undefined && cleaned === undefined),
   );
   const head: Head = {
     version: FORMAT_VERSION,
-    ...(!isOfFirstForm && { segmentVersion: SEGMENT_VERSION }),
+    ...(!isFirstVersion && { segmentVersion: SEGMENT_VERSION }),
     sequence,
     previousEnd,
     nextBatch,
@@ -195,8 +195,8 @@ function groupHead(group: StoredGroup): GroupHead {
  * @throws DATA_DIRECTORY_UNUSABLE if the checkpoint or its segments have an unsupported format.
  */
 export async function readCheckpoint(
-  place: CheckpointPlace,
-  forms?: FormCheck,
+  place: CheckpointLocation,
+  validator?: FormatValidator,
 ): Promise<Checkpoint | undefined> {
   const path = checkpointPath(place.directory);
   const found = await attempt('read', path, () => place.fileSystem.readFile(path));
@@ -212,30 +212,34 @@ export async function readCheckpoint(
     nextBatch,
     nextSegment,
   } = head;
-  records.known(unknownVersion('a checkpoint', version, FORMAT_VERSION));
+  records.known(checkFormatVersion('a checkpoint', version, FORMAT_VERSION));
   if (segmentVersion !== SEGMENT_VERSION_FIRST) {
-    records.known(unknownVersion('a segment', segmentVersion, SEGMENT_VERSION));
+    records.known(checkFormatVersion('a segment', segmentVersion, SEGMENT_VERSION));
   }
-  const groups = new Map<GroupId, StoredGroup>();
+  const groups = new Map<RaftGroupId, StoredGroup>();
   for (let i = 0; i < head.groups; i++) {
-    const group = readGroup(place, records, forms);
+    const group = readGroup(place, records, validator);
     groups.set(group.group, group);
   }
   records.end();
   return { sequence, seal: { end: previousEnd, nextBatch }, nextSegment, groups };
 }
 
-function readGroup(place: CheckpointPlace, records: Records, forms: FormCheck | undefined): StoredGroup {
+function readGroup(
+  place: CheckpointLocation,
+  records: Records,
+  validator: FormatValidator | undefined,
+): StoredGroup {
   const head = records.json() as GroupHead;
   const snapshotPayload = records.next();
   const machineData = records.next();
-  const group = new StoredGroup(asGroupId(head.group), place.segmentsDirectory, place.incarnation);
+  const group = new StoredGroup(asRaftGroupId(head.group), place.segmentsDirectory, place.incarnation);
   group.hardState = { term: asTerm(head.term), votedFor: head.votedFor, commit: asLogIndex(head.commit) };
   if (head.snapshot !== undefined) {
     const [index, term] = head.snapshot;
-    records.known(unknownSnapshotPayload(group.group, snapshotPayload, forms));
+    records.known(unknownSnapshotPayload(group.group, snapshotPayload, validator));
     const parts = decodeSnapshotPayload(snapshotPayload);
-    if (parts === undefined) throw records.damage('malformed snapshot');
+    if (parts === undefined) throw records.corruptionError('malformed snapshot');
     group.snapshot = { index: asLogIndex(index), term: asTerm(term), ...parts };
   }
   const runs = head.terms.map(([first, term]): TermRun => ({ first: asLogIndex(first), term: asTerm(term) }));
@@ -243,7 +247,7 @@ function readGroup(place: CheckpointPlace, records: Records, forms: FormCheck | 
   group.terms.recover({ termRuns: runs, termAt: () => asTerm(0) }, group.lastIndex);
   group.memberships = head.memberships.map(([index, text]) => {
     const payload = Buffer.from(text, 'latin1');
-    records.known(unknownMembership(payload));
+    records.known(checkMembershipFormat(payload));
     return { index: asLogIndex(index), membership: decodeMembership(payload) };
   });
   for (const [
@@ -260,14 +264,14 @@ function readGroup(place: CheckpointPlace, records: Records, forms: FormCheck | 
     const [upTo, sinceMs = 0] = cleaning;
     group.log.push({
       ...{ number, first: from, last: to, bytes, indexBytes, maxTimestampMs },
-      journal: sequence ? journalPart(sequence, place.incarnation) : undefined,
+      journal: sequence ? linkedJournalFile(sequence, place.incarnation) : undefined,
       isRemoved: false,
       cleaned: upTo === undefined ? undefined : { upTo: asLogIndex(upTo), sinceMs },
     });
   }
   group.log.checkpointed();
   if (head.machine !== undefined) {
-    records.known(forms?.machineState(machineData));
+    records.known(validator?.machineState(machineData));
     group.machine = { index: asLogIndex(head.machine), data: Uint8Array.from(machineData) };
   }
   return group;
@@ -289,12 +293,12 @@ class Records {
 
   next(): Buffer {
     const start = this.#at + RECORD_HEADER_BYTES;
-    if (start > this.#bytes.length) throw this.damage('unexpected end of file');
+    if (start > this.#bytes.length) throw this.corruptionError('unexpected end of file');
     const end = start + this.#bytes.readUInt32LE(this.#at);
     const record = this.#bytes.subarray(start, end);
     const isWhole = end <= this.#bytes.length;
     if (!isWhole || crc32(record, this.#seed) !== this.#bytes.readUInt32LE(this.#at + 4)) {
-      throw this.damage('a checkpoint record is truncated or fails its CRC check');
+      throw this.corruptionError('a checkpoint record is truncated or fails its CRC check');
     }
     this.#at = end;
     return record;
@@ -306,15 +310,16 @@ class Records {
   }
 
   end(): void {
-    if (this.#at !== this.#bytes.length) throw this.damage('trailing bytes after the last checkpoint record');
+    if (this.#at !== this.#bytes.length)
+      throw this.corruptionError('trailing bytes after the last checkpoint record');
   }
 
   /** Throws DATA_DIRECTORY_UNUSABLE if a format check found an unsupported format. */
-  known(unknown: UnknownForm | undefined): void {
-    if (unknown !== undefined) throw ofAnotherRelease(this.#path, unknown);
+  known(unknown: UnsupportedFormat | undefined): void {
+    if (unknown !== undefined) throw unsupportedFormatError(this.#path, unknown);
   }
 
-  damage(what: string): Error {
+  corruptionError(what: string): Error {
     return storageCorrupt(this.#path, this.#at, what);
   }
 }

@@ -17,10 +17,10 @@ import {
   type FrameHeader,
 } from '../format/journal-frame.js';
 import {
-  encodeSample,
+  encodeIndexEntry,
   indexPath,
-  journalPart,
-  SAMPLE_SPACING_BYTES,
+  linkedJournalFile,
+  INDEX_INTERVAL_BYTES,
   type Segment,
   segmentPath,
   WIDE_GAP_BYTES_MIN,
@@ -29,9 +29,16 @@ import { decodeSnapshotPayload } from '../format/snapshot-frame.js';
 import { attempt, errnoOf } from '../fs/storage-errors.js';
 import { BATCH_HEADER_BYTES, maxTimestampOf, StoredGroup } from './stored-group.js';
 import type { StoredLog } from './stored-log.js';
-import type { Superseded } from './superseded.js';
+import type { SupersededEntries } from './superseded-entries.js';
 import { invariant } from '../../base/invariant.js';
-import { asGroupId, asLogIndex, asTerm, ENTRY_KIND, type GroupId, type LogIndex } from '../../raft/types.js';
+import {
+  asRaftGroupId,
+  asLogIndex,
+  asTerm,
+  ENTRY_KIND,
+  type RaftGroupId,
+  type LogIndex,
+} from '../../raft/types.js';
 
 /** Segment size for a Raft group that has no configured size or whose configuration is not loaded yet. */
 const DEFAULT_SEGMENT_BYTES = 67_108_864;
@@ -40,7 +47,7 @@ const DEFAULT_SEGMENT_BYTES = 67_108_864;
  * Minimum size of a segment write that is fsynced immediately. If all fsyncs were deferred to the checkpoint,
  * hundreds of megabytes would be flushed together and stall journal writes.
  */
-const SYNCED_PIECE_BYTES_MIN = 1_048_576;
+const SYNCED_WRITE_BYTES_MIN = 1_048_576;
 
 const utf8 = new TextDecoder();
 
@@ -52,24 +59,24 @@ export interface CopierOptions {
   /** Upper limit on the size at which a new segment is started, for all Raft groups. */
   readonly segmentBytesMax: number;
   /** Returns the configured segment size of a Raft group, if any. */
-  readonly segmentBytes: (group: GroupId) => number | undefined;
-  readonly superseded: Superseded;
+  readonly segmentBytes: (group: RaftGroupId) => number | undefined;
+  readonly superseded: SupersededEntries;
 }
 
 /** Buffered data to append to one segment. */
-interface Part {
+interface PendingAppend {
   readonly group: StoredGroup;
   readonly segment: Segment;
   /** The journal file to hard-link as the segment, or undefined if the entries are copied. */
   readonly file: JournalFile | undefined;
   readonly buffers: Buffer[];
-  readonly samples: Buffer[];
+  readonly indexEntries: Buffer[];
   /** Number of bytes by which the segment grows. */
   bytes: number;
   /** Number of bytes held in memory until the next flush. */
   bufferedBytes: number;
   /** Number of segment bytes appended since the last index entry. */
-  unsampledBytes: number;
+  bytesSinceIndexEntry: number;
 }
 
 /** A segment and the directory that contains it. */
@@ -80,7 +87,7 @@ export interface PlacedSegment {
 
 export class SegmentCopier {
   /** State of every Raft group as of the last processed frame. */
-  readonly groups: Map<GroupId, StoredGroup>;
+  readonly groups: Map<RaftGroupId, StoredGroup>;
   /** Segments written since the last checkpoint, which are not yet durable. */
   readonly dirty = new Map<Segment, PlacedSegment>();
   /** Segments to delete after the next checkpoint. */
@@ -94,14 +101,14 @@ export class SegmentCopier {
   /** Number to assign to the next segment. */
   nextNumber: number;
   readonly #options: CopierOptions;
-  readonly #madeDirectories = new Set<string>();
-  #parts: Part[] = [];
-  readonly #current = new Map<StoredGroup, Part>();
+  readonly #createdDirectories = new Set<string>();
+  #parts: PendingAppend[] = [];
+  readonly #current = new Map<StoredGroup, PendingAppend>();
   #bufferedBytes = 0;
   /** The journal file being processed, and the Raft groups that hard-link it as a segment. */
-  #source: { readonly file: JournalFile; readonly kept: ReadonlySet<GroupId> } | undefined;
+  #source: { readonly file: JournalFile; readonly linking: ReadonlySet<RaftGroupId> } | undefined;
 
-  constructor(options: CopierOptions, groups: Map<GroupId, StoredGroup>, nextNumber: number) {
+  constructor(options: CopierOptions, groups: Map<RaftGroupId, StoredGroup>, nextNumber: number) {
     this.#options = options;
     this.groups = groups;
     this.nextNumber = nextNumber;
@@ -115,8 +122,8 @@ export class SegmentCopier {
   /**
    * Starts processing a journal file. The groups in `linking` hard-link the file instead of copying their entries.
    */
-  begin(file: JournalFile, kept: ReadonlySet<GroupId>): void {
-    this.#source = { file, kept };
+  begin(file: JournalFile, linking: ReadonlySet<RaftGroupId>): void {
+    this.#source = { file, linking };
   }
 
   /**
@@ -125,12 +132,12 @@ export class SegmentCopier {
    */
   neededBytes({ type, kind, group, payloadBytes }: FrameHeader): number {
     const size = frameBytes(payloadBytes);
-    const isLeft = type === FRAME_TYPE.ENTRY && kind === ENTRY_KIND.RECORD_BATCH && this.#isKept(group);
+    const isLeft = type === FRAME_TYPE.ENTRY && kind === ENTRY_KIND.RECORD_BATCH && this.#isLinking(group);
     return isLeft ? Math.min(size, FRAME_HEADER_BYTES + BATCH_HEADER_BYTES) : size;
   }
 
-  #isKept(group: number): boolean {
-    return this.#source?.kept.has(asGroupId(group)) === true;
+  #isLinking(group: number): boolean {
+    return this.#source?.linking.has(asRaftGroupId(group)) === true;
   }
 
   /**
@@ -141,10 +148,10 @@ export class SegmentCopier {
    * @returns False if the payload is corrupt. Only payloads that the copier decodes are checked.
    */
   take(window: Buffer, at: number, header: FrameHeader, position: number): boolean {
-    const id = asGroupId(header.group);
+    const id = asRaftGroupId(header.group);
     const payload = window.subarray(at + FRAME_HEADER_BYTES, at + FRAME_HEADER_BYTES + header.payloadBytes);
-    const isLookedAt = header.type !== FRAME_TYPE.ENTRY || header.kind === ENTRY_KIND.MEMBERSHIP;
-    if (isLookedAt && crc32(payload) !== header.payloadCrc) return false;
+    const isDecoded = header.type !== FRAME_TYPE.ENTRY || header.kind === ENTRY_KIND.MEMBERSHIP;
+    if (isDecoded && crc32(payload) !== header.payloadCrc) return false;
     if (header.type === FRAME_TYPE.DROP_GROUP) {
       this.#drop(id);
       return true;
@@ -158,12 +165,12 @@ export class SegmentCopier {
     } else if (header.type === FRAME_TYPE.SNAPSHOT) {
       const parts = decodeSnapshotPayload(payload);
       if (parts === undefined) return false;
-      this.#forget(group, group.install({ index, term, ...parts }));
+      this.#markObsolete(group, group.install({ index, term, ...parts }));
     } else {
-      this.#forget(group, group.appendEntry(index, term, header.kind, payload));
+      this.#markObsolete(group, group.appendEntry(index, term, header.kind, payload));
       if (index > this.#options.superseded.upTo(id))
         this.#append(group, window, at, header, payload, position);
-      else this.#leaveOut(group, index);
+      else this.#skip(group, index);
     }
     return true;
   }
@@ -202,23 +209,23 @@ export class SegmentCopier {
     }
   }
 
-  #group(id: GroupId): StoredGroup {
+  #group(id: RaftGroupId): StoredGroup {
     const { segmentsDirectory, incarnation } = this.#options;
     const group = this.groups.get(id) ?? new StoredGroup(id, segmentsDirectory, incarnation);
     this.groups.set(id, group);
     return group;
   }
 
-  #drop(id: GroupId): void {
+  #drop(id: RaftGroupId): void {
     const group = this.groups.get(id);
     this.#options.superseded.dropTaken(id);
     if (group === undefined) return;
-    this.#forget(group, group.log.cutFrom(asLogIndex(0)));
+    this.#markObsolete(group, group.log.truncateFrom(asLogIndex(0)));
     this.groups.delete(id);
     this.droppedDirectories.add(group.log.directory);
   }
 
-  #forget(group: StoredGroup, gone: readonly Segment[]): void {
+  #markObsolete(group: StoredGroup, gone: readonly Segment[]): void {
     const { directory } = group.log;
     for (const segment of gone) {
       this.dirty.delete(segment);
@@ -243,25 +250,25 @@ export class SegmentCopier {
     const end = part.segment.bytes + part.bytes;
     const position = part.file === undefined ? end : filePosition;
     // Indexed offsets must not decrease, so an unknown offset is indexed only at the segment start, as 0.
-    const isDue = part.unsampledBytes >= SAMPLE_SPACING_BYTES && (offset !== undefined || end === 0);
+    const isDue = part.bytesSinceIndexEntry >= INDEX_INTERVAL_BYTES && (offset !== undefined || end === 0);
     if (isDue || position > end) {
       const { maxTimestampMs } = part.segment;
-      const sample = { index: header.index, position, offset: offset ?? 0, maxTimestampMs };
+      const indexEntry = { index: header.index, position, offset: offset ?? 0, maxTimestampMs };
       if (end > 0 && position - end >= WIDE_GAP_BYTES_MIN) {
-        part.samples.push(encodeSample({ ...sample, position: end }, group.log.seed));
+        part.indexEntries.push(encodeIndexEntry({ ...indexEntry, position: end }, group.log.seed));
       }
-      part.samples.push(encodeSample(sample, group.log.seed));
-      part.unsampledBytes = 0;
+      part.indexEntries.push(encodeIndexEntry(indexEntry, group.log.seed));
+      part.bytesSinceIndexEntry = 0;
     }
     part.bytes += position - end + size;
-    part.unsampledBytes += size;
+    part.bytesSinceIndexEntry += size;
     part.segment.last = asLogIndex(header.index);
     const timestampMs = maxTimestampOf(header.kind, payload);
     part.segment.maxTimestampMs = Math.max(part.segment.maxTimestampMs, timestampMs);
     if (part.file === undefined) this.#buffer(group, part, window, at, header);
   }
 
-  #buffer(group: StoredGroup, part: Part, window: Buffer, at: number, header: FrameHeader): void {
+  #buffer(group: StoredGroup, part: PendingAppend, window: Buffer, at: number, header: FrameHeader): void {
     const size = frameBytes(header.payloadBytes);
     encodeFrameHeader(window, at, { ...header, batch: 0, batchStart: 0 }, group.log.seed);
     const before = part.buffers.at(-1);
@@ -278,7 +285,7 @@ export class SegmentCopier {
    * Skips a superseded entry. The entry is not written, but the segment's index range includes it so that the log
    * stays contiguous.
    */
-  #leaveOut(group: StoredGroup, index: LogIndex): void {
+  #skip(group: StoredGroup, index: LogIndex): void {
     this.#partFor(group, index).segment.last = index;
   }
 
@@ -286,27 +293,27 @@ export class SegmentCopier {
    * Returns the pending append for the entry at `index`, and starts a new segment if necessary. Skipped entries
    * never lie between stored entries of a segment, because readers scan frames sequentially.
    */
-  #partFor(group: StoredGroup, index: LogIndex): Part {
+  #partFor(group: StoredGroup, index: LogIndex): PendingAppend {
     const current = this.#current.get(group);
     const segment = current?.segment ?? group.log.segments.at(-1);
-    const file = this.#isKept(group.group) ? this.#source?.file : undefined;
+    const file = this.#isLinking(group.group) ? this.#source?.file : undefined;
     const size = file === undefined ? (segment?.bytes ?? 0) + (current?.bytes ?? 0) : 0;
     const upTo = this.#options.superseded.upTo(group.group);
-    const isBehind = segment !== undefined && index > upTo && segment.last <= upTo;
-    const isFull = size >= this.#segmentBytes(group) || isBehind;
+    const followsSuperseded = segment !== undefined && index > upTo && segment.last <= upTo;
+    const isFull = size >= this.#segmentBytes(group) || followsSuperseded;
     const isOfFile = segment?.journal?.sequence === file?.sequence;
-    const goesOn = segment !== undefined && !group.mustBeginSegment && !isFull && isOfFile;
-    if (goesOn && current !== undefined) return current;
-    const next = goesOn ? segment : this.#begin(group, index, file);
-    const part: Part = {
+    const continuesSegment = segment !== undefined && !group.mustBeginSegment && !isFull && isOfFile;
+    if (continuesSegment && current !== undefined) return current;
+    const next = continuesSegment ? segment : this.#startSegment(group, index, file);
+    const part: PendingAppend = {
       group,
       segment: next,
       file,
       buffers: [],
-      samples: [],
+      indexEntries: [],
       bytes: 0,
       bufferedBytes: 0,
-      unsampledBytes: SAMPLE_SPACING_BYTES,
+      bytesSinceIndexEntry: INDEX_INTERVAL_BYTES,
     };
     this.#parts.push(part);
     this.#current.set(group, part);
@@ -318,14 +325,14 @@ export class SegmentCopier {
     return Math.min(segmentBytes(group) ?? DEFAULT_SEGMENT_BYTES, segmentBytesMax);
   }
 
-  #begin(group: StoredGroup, first: LogIndex, file: JournalFile | undefined): Segment {
+  #startSegment(group: StoredGroup, first: LogIndex, file: JournalFile | undefined): Segment {
     const segment: Segment = {
       number: this.nextNumber,
       first,
       last: asLogIndex(first - 1),
       bytes: 0,
       indexBytes: 0,
-      journal: file && journalPart(file.sequence, this.#options.incarnation),
+      journal: file && linkedJournalFile(file.sequence, this.#options.incarnation),
       maxTimestampMs: -1,
       isRemoved: false,
     };
@@ -335,27 +342,27 @@ export class SegmentCopier {
     return segment;
   }
 
-  async #write(part: Part): Promise<void> {
+  async #write(part: PendingAppend): Promise<void> {
     const { fileSystem } = this.#options;
-    const { group, segment, buffers, samples, bytes } = part;
+    const { group, segment, buffers, indexEntries, bytes } = part;
     const { directory } = group.log;
-    if (!this.#madeDirectories.has(directory)) {
+    if (!this.#createdDirectories.has(directory)) {
       await attempt('mkdir', directory, () => fileSystem.makeDirectory(directory));
-      this.#madeDirectories.add(directory);
+      this.#createdDirectories.add(directory);
     }
     const path = segmentPath(directory, segment);
     // Do not hard-link a journal file if all the group's entries in it were skipped.
     if (part.file !== undefined && segment.bytes + bytes > 0) await this.#link(part.file, path);
     else await this.#appendTo(path, buffers, segment.bytes);
     const { indexBytes } = segment;
-    if (samples.length > 0 || indexBytes === 0) {
-      await this.#appendTo(indexPath(directory, segment), samples, indexBytes);
+    if (indexEntries.length > 0 || indexBytes === 0) {
+      await this.#appendTo(indexPath(directory, segment), indexEntries, indexBytes);
     }
     this.dirty.set(segment, { directory, segment });
     segment.bytes += bytes;
-    segment.indexBytes += samples.reduce((sum, sample) => sum + sample.length, 0);
-    const hasSample = segment.indexBytes > 0 || segment.bytes === 0;
-    invariant(hasSample, 'a segment index must include the first entry', { path: directory });
+    segment.indexBytes += indexEntries.reduce((sum, indexEntry) => sum + indexEntry.length, 0);
+    const hasIndexEntry = segment.indexBytes > 0 || segment.bytes === 0;
+    invariant(hasIndexEntry, 'a segment index must include the first entry', { path: directory });
   }
 
   /** Returns whether the file system supports hard-linking a journal file into the segments directory. */
@@ -392,7 +399,7 @@ export class SegmentCopier {
     const file = await attempt('open', path, () => this.#options.fileSystem.open(path, { create: true }));
     try {
       await attempt('write', path, () => file.write(buffers, position));
-      const isLarge = buffers.reduce((sum, { length }) => sum + length, 0) >= SYNCED_PIECE_BYTES_MIN;
+      const isLarge = buffers.reduce((sum, { length }) => sum + length, 0) >= SYNCED_WRITE_BYTES_MIN;
       if (isLarge) await attempt('fdatasync', path, () => file.sync());
     } finally {
       await attempt('close', path, () => file.close());
@@ -426,7 +433,7 @@ export class SegmentCopier {
       if (part.segment !== segment) continue;
       this.#bufferedBytes -= part.bufferedBytes;
       part.buffers.length = 0;
-      part.samples.length = 0;
+      part.indexEntries.length = 0;
       part.bytes = 0;
       part.bufferedBytes = 0;
     }
@@ -450,6 +457,6 @@ export class SegmentCopier {
    */
   directoryRemoved(directory: string): void {
     this.droppedDirectories.delete(directory);
-    this.#madeDirectories.delete(directory);
+    this.#createdDirectories.delete(directory);
   }
 }

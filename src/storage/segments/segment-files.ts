@@ -27,7 +27,7 @@ export async function removeSegments(fileSystem: FileSystem, copier: SegmentCopi
   for (const directory of [...copier.droppedDirectories]) {
     // A segment rewrite is in progress in this directory, so defer the deletion to the next checkpoint.
     if ([...copier.rewritten.values()].includes(directory)) continue;
-    if (!used.has(directory)) await ifThere(() => fileSystem.removeDirectory(directory), directory);
+    if (!used.has(directory)) await removeIfExists(() => fileSystem.removeDirectory(directory), directory);
     if (!used.has(directory)) copier.directoryRemoved(directory);
     else copier.droppedDirectories.delete(directory);
   }
@@ -41,15 +41,15 @@ async function removeSegment(
   fileSystem: FileSystem,
   { directory, segment }: PlacedSegment,
 ): Promise<boolean> {
-  let wasThere = false;
+  let existed = false;
   for (const path of [segmentPath(directory, segment), indexPath(directory, segment)]) {
-    if (await ifThere(() => fileSystem.remove(path), path)) wasThere = true;
+    if (await removeIfExists(() => fileSystem.remove(path), path)) existed = true;
   }
-  return wasThere;
+  return existed;
 }
 
 /** Runs a delete operation, ignoring ENOENT. Returns whether the path existed. */
-export function ifThere(remove: () => Promise<void>, path: string): Promise<boolean> {
+export function removeIfExists(remove: () => Promise<void>, path: string): Promise<boolean> {
   return attempt('remove', path, async () => {
     try {
       await remove();

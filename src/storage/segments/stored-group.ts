@@ -11,7 +11,7 @@ import {
   asLogIndex,
   asTerm,
   ENTRY_KIND,
-  type GroupId,
+  type RaftGroupId,
   type HardState,
   INITIAL_HARD_STATE,
   type LogIndex,
@@ -47,11 +47,11 @@ export class StoredGroup {
   /** Offset of the next record. Undefined after a restart or truncation until a record batch has been copied. */
   nextOffset: number | undefined;
 
-  constructor(group: GroupId, segmentsDirectory: string, incarnation: string) {
+  constructor(group: RaftGroupId, segmentsDirectory: string, incarnation: string) {
     this.log = new StoredLog(group, segmentsDirectory, incarnation);
   }
 
-  get group(): GroupId {
+  get group(): RaftGroupId {
     return this.log.group;
   }
 
@@ -60,7 +60,7 @@ export class StoredGroup {
    * obsolete.
    */
   appendEntry(index: LogIndex, term: Term, kind: number, payload: Buffer): Segment[] {
-    const gone = index <= this.lastIndex ? this.#cutFrom(index) : [];
+    const gone = index <= this.lastIndex ? this.#truncateFrom(index) : [];
     invariant(index === this.lastIndex + 1, 'log entries must be contiguous', { group: this.group, index });
     this.terms.push(index, term);
     if (kind === ENTRY_KIND.MEMBERSHIP) {
@@ -92,24 +92,24 @@ export class StoredGroup {
       commit: asLogIndex(Math.max(this.hardState.commit, index)),
     };
     if (keepsRest) {
-      this.terms.beginAfter(index, term);
+      this.terms.compactTo(index, term);
       this.memberships = this.memberships.filter((logged) => logged.index > index);
-      return this.log.forgetTo(index);
+      return this.log.discardTo(index);
     }
-    const gone = this.#cutFrom(asLogIndex(1));
+    const gone = this.#truncateFrom(asLogIndex(1));
     this.terms = new Terms(index, term);
     this.memberships = [];
     this.lastIndex = index;
     return gone;
   }
 
-  #cutFrom(index: LogIndex): Segment[] {
-    this.terms.cutFrom(index);
+  #truncateFrom(index: LogIndex): Segment[] {
+    this.terms.truncateFrom(index);
     this.memberships = this.memberships.filter((logged) => logged.index < index);
     this.lastIndex = asLogIndex(index - 1);
     this.mustBeginSegment = true;
     this.nextOffset = undefined;
-    return this.log.cutFrom(index);
+    return this.log.truncateFrom(index);
   }
 }
 

@@ -14,32 +14,32 @@ import {
   type FrameHeader,
   unknownFrame,
 } from '../format/journal-frame.js';
-import type { SampleCache } from './sample-cache.js';
+import type { SegmentIndexCache } from './segment-index-cache.js';
 import {
   cleanedIndex,
-  decodeSample,
-  type FramePlace,
+  decodeIndexEntry,
+  type FrameLocation,
   groupDirectory,
   indexPath,
   nextWideGap,
-  type Sample,
-  SAMPLE_BYTES,
-  SAMPLE_NUMBER_MAX,
+  type IndexEntry,
+  INDEX_ENTRY_BYTES,
+  INDEX_ENTRY_VALUE_MAX,
   type Segment,
   segmentPath,
 } from '../format/segment.js';
 import { segmentSeed } from '../format/frame-seeds.js';
-import { ofAnotherRelease } from '../fs/storage-errors.js';
+import { unsupportedFormatError } from '../fs/storage-errors.js';
 import { invariant } from '../../base/invariant.js';
 import {
   asLogIndex,
   asTerm,
   type Entry,
   type EntryKind,
-  type GroupId,
+  type RaftGroupId,
   type LogIndex,
 } from '../../raft/types.js';
-import { DamagedSegmentError } from '../format/damaged-segment-error.js';
+import { CorruptSegmentError } from '../format/corrupt-segment-error.js';
 
 /** Maximum size of one read, unless a single frame is larger. */
 const READ_BYTES_MAX = 2 * 1024 * 1024;
@@ -55,7 +55,7 @@ const READ_SLACK_BYTES = 16 * 1024;
 export interface SegmentRequest {
   readonly segment: Segment;
   /** The frame at the start of the range, or undefined when the index file is read. */
-  readonly place: FramePlace | undefined;
+  readonly place: FrameLocation | undefined;
   readonly path: string;
   readonly position: number;
   readonly bytes: number;
@@ -68,15 +68,15 @@ export type RecordTarget = { readonly offset: number } | { readonly timestampMs:
  * Log entries in order, and the next log index to read. Any gaps before `next` are entries removed by log
  * compaction.
  */
-export interface Stretch {
+export interface EntryRange {
   readonly entries: readonly Entry[];
   readonly next: LogIndex;
 }
 
-export type Reading<T> = Generator<SegmentRequest, T, Buffer>;
+export type SegmentRead<T> = Generator<SegmentRequest, T, Buffer>;
 
 export class StoredLog {
-  readonly group: GroupId;
+  readonly group: RaftGroupId;
   /** Directory that contains the Raft group's segments. */
   readonly directory: string;
   readonly seed: number;
@@ -87,7 +87,7 @@ export class StoredLog {
    */
   #cleanedIndex = asLogIndex(0);
 
-  constructor(group: GroupId, segmentsDirectory: string, incarnation: string) {
+  constructor(group: RaftGroupId, segmentsDirectory: string, incarnation: string) {
     this.group = group;
     this.directory = groupDirectory(segmentsDirectory, group);
     this.seed = segmentSeed(group, incarnation);
@@ -105,7 +105,7 @@ export class StoredLog {
   }
 
   /** Truncates the entries at and after `index`. Returns the segments that became obsolete. */
-  cutFrom(index: LogIndex): Segment[] {
+  truncateFrom(index: LogIndex): Segment[] {
     const gone = this.#segments.filter(({ first }) => first >= index);
     this.#segments = this.#segments.filter(({ first }) => first < index);
     const last = this.#segments.at(-1);
@@ -114,14 +114,14 @@ export class StoredLog {
   }
 
   /** Removes and returns the segments that contain no entries after `index`. */
-  forgetTo(index: LogIndex): Segment[] {
+  discardTo(index: LogIndex): Segment[] {
     const gone = this.#segments.filter(({ last }) => last <= index);
     this.#segments = this.#segments.filter(({ last }) => last > index);
     return markRemoved(gone);
   }
 
   /** Returns the segment that contains `index`, if any. */
-  holding(index: LogIndex): Segment | undefined {
+  segmentFor(index: LogIndex): Segment | undefined {
     let low = 0;
     let high = this.#segments.length;
     while (low < high) {
@@ -169,16 +169,25 @@ export class StoredLog {
    * Reads entries from `from` up to `to` or the end of the segment, limited by `bytesMax`. It can return fewer
    * entries than would fit.
    */
-  *entries(from: LogIndex, to: LogIndex, bytesMax: number, cache: SampleCache): Reading<Stretch> {
-    const segment = this.holding(from);
+  *entries(
+    from: LogIndex,
+    to: LogIndex,
+    bytesMax: number,
+    cache: SegmentIndexCache,
+  ): SegmentRead<EntryRange> {
+    const segment = this.segmentFor(from);
     invariant(segment !== undefined, 'the entry to read must be in a segment', { group: this.group, from });
     const end = asLogIndex(Math.min(to, segment.last + 1));
     const isCleaned = segment.cleaned !== undefined;
     if (isCleaned && segment.bytes === 0) return { entries: [], next: end };
-    const samples = yield* this.#samples(segment, cache);
+    const indexEntries = yield* this.#readIndex(segment, cache);
     // The first index entry points to the segment's first Raft entry, so the lookup always finds a start position.
-    let { position, index } = this.#lastSample(segment, samples, (sample) => sample.index <= from);
-    const stop = isCleaned ? this.#placeOf(segment, samples, end) : segment.bytes;
+    let { position, index } = this.#lastIndexEntry(
+      segment,
+      indexEntries,
+      (indexEntry) => indexEntry.index <= from,
+    );
+    const stop = isCleaned ? this.#endPositionOf(segment, indexEntries, end) : segment.bytes;
     const found: Entry[] = [];
     let budget = bytesMax;
     let frameWanted = 0;
@@ -187,15 +196,15 @@ export class StoredLog {
       // Stop if the remaining budget is below the size of the last entry, because the next one is probably as
       // large.
       if (budget < (found.at(-1)?.payload.length ?? -Infinity)) return { entries: found, next: place.index };
-      const wanted = Math.max(frameWanted, this.#worthReading(segment, samples, position, budget));
+      const wanted = Math.max(frameWanted, this.#readSize(segment, indexEntries, position, budget));
       const bytes = yield* this.#bytes(segment, place, Math.min(wanted, stop - position));
       let at = 0;
       while (index < end && at <= bytes.length && !(isCleaned && position + at >= stop)) {
         const here = { index: asLogIndex(index), position: position + at };
         const entry = this.frameAt(segment, bytes, at, here);
         if (entry === undefined) {
-          const next = this.behindOthers(segment, samples, bytes, here, at);
-          if (next === undefined) throw this.#notThere(segment, here);
+          const next = this.skipOtherFrames(segment, indexEntries, bytes, here, at);
+          if (next === undefined) throw this.#missingEntryError(segment, here);
           at = next - position;
           continue;
         }
@@ -225,11 +234,13 @@ export class StoredLog {
    *
    * @param from Log index of an entry at or before that batch, in the same segment.
    */
-  *locate(from: LogIndex, target: RecordTarget, cache: SampleCache): Reading<LogIndex> {
-    const segment = this.holding(from);
+  *locate(from: LogIndex, target: RecordTarget, cache: SegmentIndexCache): SegmentRead<LogIndex> {
+    const segment = this.segmentFor(from);
     if (segment === undefined || segment.indexBytes === 0) return from;
-    const samples = yield* this.#samples(segment, cache);
-    const { index } = this.#lastSample(segment, samples, (sample) => isNotBehind(sample, target));
+    const indexEntries = yield* this.#readIndex(segment, cache);
+    const { index } = this.#lastIndexEntry(segment, indexEntries, (indexEntry) =>
+      isAtOrBefore(indexEntry, target),
+    );
     return asLogIndex(Math.min(Math.max(index, from), segment.last));
   }
 
@@ -237,69 +248,85 @@ export class StoredLog {
    * Returns how many bytes to read at `position` for `budget` payload bytes. The read stops at a wide gap of other
    * groups' frames, and includes only the first frame header in the gap so that the reader can detect it.
    */
-  #worthReading(segment: Segment, samples: Buffer, position: number, budget: number): number {
+  #readSize(segment: Segment, indexEntries: Buffer, position: number, budget: number): number {
     const bytes = Math.min(READ_BYTES_MAX, Math.max(0, budget) + READ_SLACK_BYTES);
     if (segment.journal === undefined) return bytes;
-    const nth = this.#countSamples(segment, samples, (sample) => sample.position <= position);
-    return Math.max(0, nextWideGap(samples, nth, position + bytes) - position) + FRAME_HEADER_BYTES;
+    const nth = this.#countIndexEntries(
+      segment,
+      indexEntries,
+      (indexEntry) => indexEntry.position <= position,
+    );
+    return Math.max(0, nextWideGap(indexEntries, nth, position + bytes) - position) + FRAME_HEADER_BYTES;
   }
 
-  *#bytes(segment: Segment, place: FramePlace, bytes: number): Reading<Buffer> {
+  *#bytes(segment: Segment, place: FrameLocation, bytes: number): SegmentRead<Buffer> {
     const path = segmentPath(this.directory, segment);
     const found = yield { segment, place, path, position: place.position, bytes };
-    if (found.length < bytes) throw new DamagedSegmentError(path, 'unexpected end of file', segment, place);
+    if (found.length < bytes) throw new CorruptSegmentError(path, 'unexpected end of file', segment, place);
     return found;
   }
 
-  *#samples(segment: Segment, cache: SampleCache): Reading<Buffer> {
+  *#readIndex(segment: Segment, cache: SegmentIndexCache): SegmentRead<Buffer> {
     const held = cache.get(segment);
     if (held !== undefined) return held;
     const path = indexPath(this.directory, segment);
     const bytes = segment.indexBytes;
-    const samples = yield { segment, place: undefined, path, position: 0, bytes };
-    if (samples.length < bytes) throw new DamagedSegmentError(path, 'unexpected end of file', segment);
-    if (!segment.isRemoved) cache.put(segment, samples);
-    return samples;
+    const indexEntries = yield { segment, place: undefined, path, position: 0, bytes };
+    if (indexEntries.length < bytes) throw new CorruptSegmentError(path, 'unexpected end of file', segment);
+    if (!segment.isRemoved) cache.put(segment, indexEntries);
+    return indexEntries;
   }
 
   /** Returns the last index entry that satisfies `fits`, or the first index entry if none does. */
-  #lastSample(segment: Segment, samples: Buffer, fits: (sample: Sample) => boolean): Sample {
-    return this.#sampleAt(segment, samples, Math.max(0, this.#countSamples(segment, samples, fits) - 1));
+  #lastIndexEntry(
+    segment: Segment,
+    indexEntries: Buffer,
+    fits: (indexEntry: IndexEntry) => boolean,
+  ): IndexEntry {
+    return this.#indexEntryAt(
+      segment,
+      indexEntries,
+      Math.max(0, this.#countIndexEntries(segment, indexEntries, fits) - 1),
+    );
   }
 
   /** Returns an upper bound on the .log position at which the entries below `index` end. */
-  #placeOf(segment: Segment, samples: Buffer, index: LogIndex): number {
-    const nth = this.#countSamples(segment, samples, (sample) => sample.index < index);
-    return nth * SAMPLE_BYTES < samples.length
-      ? this.#sampleAt(segment, samples, nth).position
+  #endPositionOf(segment: Segment, indexEntries: Buffer, index: LogIndex): number {
+    const nth = this.#countIndexEntries(segment, indexEntries, (indexEntry) => indexEntry.index < index);
+    return nth * INDEX_ENTRY_BYTES < indexEntries.length
+      ? this.#indexEntryAt(segment, indexEntries, nth).position
       : segment.bytes;
   }
 
   /** Returns the number of leading index entries that satisfy `fits`. Uses binary search. */
-  #countSamples(segment: Segment, samples: Buffer, fits: (sample: Sample) => boolean): number {
+  #countIndexEntries(
+    segment: Segment,
+    indexEntries: Buffer,
+    fits: (indexEntry: IndexEntry) => boolean,
+  ): number {
     let low = 0;
-    let high = samples.length / SAMPLE_BYTES;
+    let high = indexEntries.length / INDEX_ENTRY_BYTES;
     while (low < high) {
       const middle = (low + high) >> 1;
-      if (fits(this.#sampleAt(segment, samples, middle))) low = middle + 1;
+      if (fits(this.#indexEntryAt(segment, indexEntries, middle))) low = middle + 1;
       else high = middle;
     }
     return low;
   }
 
-  #sampleAt(segment: Segment, samples: Buffer, nth: number): Sample {
-    const sample = decodeSample(samples, nth * SAMPLE_BYTES, this.seed);
-    if (sample !== undefined) return sample;
-    throw new DamagedSegmentError(
+  #indexEntryAt(segment: Segment, indexEntries: Buffer, nth: number): IndexEntry {
+    const indexEntry = decodeIndexEntry(indexEntries, nth * INDEX_ENTRY_BYTES, this.seed);
+    if (indexEntry !== undefined) return indexEntry;
+    throw new CorruptSegmentError(
       indexPath(this.directory, segment),
       `index entry ${nth} is invalid`,
       segment,
     );
   }
 
-  #notThere(segment: Segment, place: FramePlace): DamagedSegmentError {
+  #missingEntryError(segment: Segment, place: FrameLocation): CorruptSegmentError {
     const text = `entry ${String(place.index)} of Raft group ${String(this.group)} is missing or invalid`;
-    return new DamagedSegmentError(segmentPath(this.directory, segment), text, segment, place);
+    return new CorruptSegmentError(segmentPath(this.directory, segment), text, segment, place);
   }
 
   /**
@@ -310,16 +337,17 @@ export class StoredLog {
    * header.
    * @param at Position in `bytes` that corresponds to the given file position.
    */
-  behindOthers(
+  skipOtherFrames(
     segment: Segment,
-    samples: Buffer | undefined,
+    indexEntries: Buffer | undefined,
     bytes: Buffer,
-    { index, position }: FramePlace,
+    { index, position }: FrameLocation,
     at: number,
   ): number | undefined {
     if (segment.journal === undefined) return undefined;
-    const sample = samples && this.#lastSample(segment, samples, (each) => each.index <= index);
-    if (sample?.index === index && sample.position > position) return sample.position;
+    const indexEntry =
+      indexEntries && this.#lastIndexEntry(segment, indexEntries, (each) => each.index <= index);
+    if (indexEntry?.index === index && indexEntry.position > position) return indexEntry.position;
     const header = emptyFrameHeader();
     if (!decodeFrameHeader(bytes, at, header, segment.journal.seed)) return undefined;
     return this.#isOf(index, header) ? undefined : position + frameBytes(header.payloadBytes);
@@ -355,7 +383,7 @@ export class StoredLog {
     segment: Segment,
     bytes: Buffer,
     at: number,
-    { index, position }: FramePlace,
+    { index, position }: FrameLocation,
   ): Entry | number | undefined {
     const header = emptyFrameHeader();
     const here = bytes.length - at;
@@ -363,7 +391,7 @@ export class StoredLog {
     if (here < FRAME_HEADER_BYTES && left >= FRAME_HEADER_BYTES) return FRAME_HEADER_BYTES;
     if (!decodeFrameHeader(bytes, at, header, this.seedOf(segment))) return undefined;
     const unknown = unknownFrame(header);
-    if (unknown !== undefined) throw ofAnotherRelease(segmentPath(this.directory, segment), unknown);
+    if (unknown !== undefined) throw unsupportedFormatError(segmentPath(this.directory, segment), unknown);
     const isNext =
       segment.cleaned === undefined
         ? header.index === index
@@ -377,9 +405,9 @@ export class StoredLog {
   }
 }
 
-function isNotBehind(sample: Sample, target: RecordTarget): boolean {
-  if ('offset' in target) return sample.offset <= target.offset;
-  return sample.maxTimestampMs < Math.min(target.timestampMs, SAMPLE_NUMBER_MAX);
+function isAtOrBefore(indexEntry: IndexEntry, target: RecordTarget): boolean {
+  if ('offset' in target) return indexEntry.offset <= target.offset;
+  return indexEntry.maxTimestampMs < Math.min(target.timestampMs, INDEX_ENTRY_VALUE_MAX);
 }
 
 function markRemoved(segments: Segment[]): Segment[] {

@@ -7,7 +7,7 @@
  */
 import type { FileSystem, StorageFile } from '../fs/file-system.js';
 import { zeros } from '../format/journal-file.js';
-import { attempt, isNoRoom } from '../fs/storage-errors.js';
+import { attempt, isOutOfSpace } from '../fs/storage-errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 
 /** Number of steps in which the ballast grows to its full size. Small steps avoid delaying journal writes. */
@@ -68,15 +68,15 @@ export class Ballast {
     if (file === undefined || this.#isGrowing || this.#bytes >= bytesMax) return;
     this.#isGrowing = true;
     try {
-      await this.#inTurn(async () => {
+      await this.#serialize(async () => {
         const step = Math.min(Math.ceil(bytesMax / GROWTH_STEPS), bytesMax - this.#bytes);
         try {
           await attempt('write', path, () => file.write(zeros(step), this.#bytes));
           this.#bytes += step;
         } catch (error) {
-          if (!(error instanceof BellwetherError) || !isNoRoom(error)) throw error;
+          if (!(error instanceof BellwetherError) || !isOutOfSpace(error)) throw error;
           // Discard the partially written step.
-          await this.#cutTo(file, this.#bytes);
+          await this.#truncateTo(file, this.#bytes);
         }
       });
     } finally {
@@ -90,13 +90,13 @@ export class Ballast {
    * @returns False if no space could be released.
    * @throws STORAGE_FAILED
    */
-  async giveBack(bytes: number): Promise<boolean> {
+  async release(bytes: number): Promise<boolean> {
     const file = this.#file;
     if (file === undefined) return false;
-    return this.#inTurn(async () => {
+    return this.#serialize(async () => {
       if (this.#bytes === 0) return false;
       const left = Math.max(0, this.#bytes - bytes - SPARE_BYTES);
-      if (!(await this.#cutTo(file, left))) return false;
+      if (!(await this.#truncateTo(file, left))) return false;
       this.#bytes = left;
       return true;
     });
@@ -106,12 +106,12 @@ export class Ballast {
    * Truncates the ballast file. Returns false if truncation itself needs unavailable space, as on a copy-on-write
    * file system.
    */
-  async #cutTo(file: StorageFile, bytes: number): Promise<boolean> {
+  async #truncateTo(file: StorageFile, bytes: number): Promise<boolean> {
     try {
       await attempt('truncate', this.#options.path, () => file.truncate(bytes));
       return true;
     } catch (error) {
-      if (error instanceof BellwetherError && isNoRoom(error)) return false;
+      if (error instanceof BellwetherError && isOutOfSpace(error)) return false;
       throw error;
     }
   }
@@ -120,10 +120,10 @@ export class Ballast {
   async close(): Promise<void> {
     const file = this.#file;
     this.#file = undefined;
-    if (file !== undefined) await this.#inTurn(() => file.close());
+    if (file !== undefined) await this.#serialize(() => file.close());
   }
 
-  #inTurn<T>(act: () => Promise<T>): Promise<T> {
+  #serialize<T>(act: () => Promise<T>): Promise<T> {
     const done = this.#last.then(act);
     this.#last = done.catch(() => undefined);
     return done;

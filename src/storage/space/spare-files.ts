@@ -19,7 +19,7 @@ const SPARE_FILES_MAX = 3;
  * Maximum size of a spare file, as a multiple of the journal file size. A file enlarged by one very large write
  * batch would waste disk space and slow down recovery.
  */
-const FILE_SHARE_MAX = 2;
+const FILE_SIZE_FACTOR_MAX = 2;
 
 export interface SpareFile {
   readonly path: string;
@@ -54,16 +54,16 @@ export class SpareFiles {
    * @param isSpaceLow Whether disk space is low, in which case the file is always deleted.
    * @throws STORAGE_FAILED
    */
-  async retire(file: JournalFile, isRoomShort: boolean): Promise<void> {
+  async retire(file: JournalFile, isSpaceLow: boolean): Promise<void> {
     const { path } = file;
     const sizeBytes = await attempt('fstat', path, () => file.storage.size());
     const isUseful =
-      !file.isSegment && sizeBytes >= this.#fileBytes && sizeBytes <= FILE_SHARE_MAX * this.#fileBytes;
+      !file.isSegment && sizeBytes >= this.#fileBytes && sizeBytes <= FILE_SIZE_FACTOR_MAX * this.#fileBytes;
     // A file with reads in progress must not be overwritten, but it can be unlinked.
-    const isKept = isUseful && !isRoomShort && file.readers === 0 && this.#files.length < SPARE_FILES_MAX;
-    if (!isKept) await attempt('unlink', path, () => this.#fileSystem.remove(path));
+    const isRecycled = isUseful && !isSpaceLow && file.readers === 0 && this.#files.length < SPARE_FILES_MAX;
+    if (!isRecycled) await attempt('unlink', path, () => this.#fileSystem.remove(path));
     await retireJournalFile(file);
-    if (isKept) this.#files.push({ path, sizeBytes });
+    if (isRecycled) this.#files.push({ path, sizeBytes });
   }
 
   /**

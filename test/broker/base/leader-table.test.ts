@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { LeaderTable } from '../../../src/broker/base/leader-table.js';
-import { asGroupId, asTerm } from '../../../src/raft/types.js';
+import { asRaftGroupId, asTerm } from '../../../src/raft/types.js';
 import { ManualClock } from '../manual-clock.js';
 
-const GROUP = asGroupId(4);
+const GROUP = asRaftGroupId(4);
 
 describe('LeaderTable', () => {
   let clock: ManualClock;
@@ -71,10 +71,10 @@ describe('LeaderTable', () => {
   });
 
   it('counts the groups that a broker leads, the cluster metadata left out', () => {
-    learn('n1', 1, asGroupId(0));
-    learn('n1', 1, asGroupId(1));
-    learn('n1', 1, asGroupId(2));
-    learn('n2', 1, asGroupId(3));
+    learn('n1', 1, asRaftGroupId(0));
+    learn('n1', 1, asRaftGroupId(1));
+    learn('n1', 1, asRaftGroupId(2));
+    learn('n2', 1, asRaftGroupId(3));
     expect(['n1', 'n2', 'n3'].map((broker) => table.countLedBy(broker))).toEqual([2, 1, 0]);
   });
 

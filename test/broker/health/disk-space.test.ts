@@ -3,11 +3,11 @@ import { afterEach, describe, expect, it } from 'vitest';
 
 import { CLUSTER_GROUP } from '../../../src/broker/metadata/cluster-host.js';
 import {
-  DISK_SPACE_LOOK_MS,
-  DISK_SPACE_RARE_LOOK_MS,
+  DISK_SPACE_CHECK_INTERVAL_MS,
+  AMPLE_SPACE_CHECK_INTERVAL_MS,
   DiskSpace,
-  MAKE_ROOM_MS,
-  SHORT_DISK_BACKLOG_BYTES,
+  RECLAIM_SPACE_INTERVAL_MS,
+  WRITE_BACKLOG_BYTES_MIN,
 } from '../../../src/broker/health/disk-space.js';
 import { LIMITS } from '../../../src/broker/base/limits.js';
 import type { TransferCause } from '../../../src/raft/messages.js';
@@ -15,8 +15,8 @@ import { asTerm } from '../../../src/raft/types.js';
 import { ManualClock } from '../manual-clock.js';
 import { MiniCluster } from '../mini-cluster.js';
 import { rejection } from '../outcomes.js';
-import { CLIENT_WRITE_BYTES_MAX } from '../../../src/broker/health/disk-watch.js';
-import { DISK_HAND_OVERS_PER_LOOK_MAX } from '../../../src/broker/leadership/disk-hand-over.js';
+import { CLIENT_WRITE_BYTES_MAX } from '../../../src/broker/health/disk-monitor.js';
+import { DISK_FULL_TRANSFERS_PER_CHECK_MAX } from '../../../src/broker/leadership/disk-full-transfers.js';
 
 const RESERVE = 1_000;
 
@@ -38,12 +38,12 @@ describe('the disk space of a broker', () => {
             ? Promise.reject(new Error('ENOSYS'))
             : Promise.resolve(this.freeBytes),
         isFull: () => this.isFull,
-        tight: (freeBytes) => this.tight.push(freeBytes),
-        makeRoom: () => {
+        reportFreeSpace: (freeBytes) => this.tight.push(freeBytes),
+        reclaimSpace: () => {
           this.roomsMade += 1;
         },
-        missingBytes: () => this.missingBytes,
-        stockUp: () => {
+        ballastMissingBytes: () => this.missingBytes,
+        growBallast: () => {
           this.stocked += 1;
         },
       },
@@ -52,7 +52,7 @@ describe('the disk space of a broker', () => {
     );
 
     async look(): Promise<boolean> {
-      this.clock.advance(DISK_SPACE_LOOK_MS);
+      this.clock.advance(DISK_SPACE_CHECK_INTERVAL_MS);
       for (let i = 0; i < 5; i++) await Promise.resolve();
       try {
         this.space.check('n1');
@@ -102,18 +102,18 @@ describe('the disk space of a broker', () => {
     const limits: number[] = [];
     for (const freeBytes of [2 ** 40, RESERVE + 2 ** 26, RESERVE]) {
       rig.freeBytes = freeBytes;
-      rig.clock.advance(DISK_SPACE_RARE_LOOK_MS);
+      rig.clock.advance(AMPLE_SPACE_CHECK_INTERVAL_MS);
       await rig.look();
       limits.push(rig.space.backlogMax(max));
     }
-    expect(limits).toEqual([max, 2 ** 23, SHORT_DISK_BACKLOG_BYTES]);
+    expect(limits).toEqual([max, 2 ** 23, WRITE_BACKLOG_BYTES_MIN]);
   });
 
   it('lets go of what is not needed while it is short, not more often than it may', async () => {
     const rig = new Rig();
     rig.space.start();
     rig.freeBytes = 0;
-    for (let ms = 0; ms < 2 * MAKE_ROOM_MS; ms += DISK_SPACE_LOOK_MS) await rig.look();
+    for (let ms = 0; ms < 2 * RECLAIM_SPACE_INTERVAL_MS; ms += DISK_SPACE_CHECK_INTERVAL_MS) await rig.look();
     expect(rig.roomsMade).toBe(2);
   });
 
@@ -144,7 +144,7 @@ describe('a cluster whose disks fill up', () => {
     const leader = await cluster.elected('orders', 0);
     await cluster.produced(leader, 'orders', 'before');
     for (const id of cluster.ids) cluster.disk(id).freeBytes = LIMITS.diskReserveBytes - 1;
-    await cluster.run(2 * DISK_SPACE_RARE_LOOK_MS);
+    await cluster.run(2 * AMPLE_SPACE_CHECK_INTERVAL_MS);
     const error = await rejection(cluster.answer(cluster.produce(leader, 'orders', 'refused')));
     expect(error).toMatchObject({
       reason: 'DISK_FULL',
@@ -156,7 +156,7 @@ describe('a cluster whose disks fill up', () => {
     await cluster.run(20_000);
     expect(cluster.leaderOf('orders')).toBe(leader);
     for (const id of cluster.ids) cluster.disk(id).freeBytes = 2 * LIMITS.diskReserveBytes;
-    await cluster.run(2 * DISK_SPACE_LOOK_MS);
+    await cluster.run(2 * DISK_SPACE_CHECK_INTERVAL_MS);
     await cluster.produced(leader, 'orders', 'after');
   });
 
@@ -191,7 +191,7 @@ describe('a cluster whose disks fill up', () => {
     const leaders = [await cluster.elected('orders', 0), await cluster.elected('orders', 1)];
     const short = cluster.ids.find((id) => !leaders.includes(id)) ?? '';
     cluster.disk(short).freeBytes = LIMITS.diskReserveBytes - 1;
-    await cluster.run(2 * DISK_SPACE_RARE_LOOK_MS);
+    await cluster.run(2 * AMPLE_SPACE_CHECK_INTERVAL_MS);
     const { handler, broker } = cluster.at(short);
     const orders = leaders.map((from, partition) => {
       const { group } = broker.assignment('orders', partition);
@@ -217,10 +217,10 @@ describe('a cluster whose disks fill up', () => {
     const { broker } = cluster.at('n2');
     const ledByN1 = (): number => partitions.filter((each) => cluster.leaderOf('many', each) === 'n1').length;
     const before = ledByN1();
-    expect(before).toBeGreaterThan(DISK_HAND_OVERS_PER_LOOK_MAX);
+    expect(before).toBeGreaterThan(DISK_FULL_TRANSFERS_PER_CHECK_MAX);
     cluster.disk('n1').freeBytes = LIMITS.diskReserveBytes - 1;
     await cluster.until(() => ledByN1() < before);
-    expect(ledByN1()).toBeGreaterThanOrEqual(before - DISK_HAND_OVERS_PER_LOOK_MAX);
+    expect(ledByN1()).toBeGreaterThanOrEqual(before - DISK_FULL_TRANSFERS_PER_CHECK_MAX);
     await cluster.until(() => broker.table.countLedBy('n1') === 0);
     // Group 0 takes no records of clients.
     expect(broker.table.leaderOf(CLUSTER_GROUP)?.leader).toBeDefined();

@@ -6,7 +6,7 @@ import { DISK_READY_AFTER_MS, Readiness, UNREADY_AFTER_MS } from '../../../src/b
 import { submitCommand } from '../../../src/broker/metadata/submit.js';
 import { ClusterState } from '../../../src/cluster/cluster-state.js';
 import { BellwetherError } from '../../../src/errors/bellwether-error.js';
-import { asGroupId, asLogIndex, asTerm, type BrokerId } from '../../../src/raft/types.js';
+import { asRaftGroupId, asLogIndex, asTerm, type BrokerId } from '../../../src/raft/types.js';
 import { ManualClock } from '../manual-clock.js';
 import { MiniCluster } from '../mini-cluster.js';
 import { HEARTBEAT_INTERVAL_MS } from '../../../src/broker/peers/liveness.js';
@@ -19,7 +19,7 @@ class Rig {
   readonly down = new Set<BrokerId>();
   readonly table = new LeaderTable(this.clock, (id) => !this.down.has(id));
   readonly state = new ClusterState();
-  readonly disk = { isSlow: false, space: { isShort: false }, beat: () => undefined };
+  readonly disk = { isSlow: false, space: { isLow: false }, beat: () => undefined };
   /** Each change that was told. */
   readonly told: boolean[] = [];
   readonly readiness: Readiness;
@@ -46,7 +46,7 @@ class Rig {
   controller(leader: BrokerId | undefined): void {
     if (leader !== undefined) this.#term += 1;
     const announcement = {
-      group: asGroupId(0),
+      group: asRaftGroupId(0),
       term: asTerm(this.#term),
       inSyncReplicas: [],
       leaderSinceMs: 0,
@@ -155,10 +155,10 @@ describe('without a quorum', () => {
 
 describe('with a disk that has no room for records', () => {
   it('a broker is unready, and ready as soon as there is room', () => {
-    rig.disk.space.isShort = true;
+    rig.disk.space.isLow = true;
     rig.readiness.beat(0);
     expect([rig.reasons, rig.told]).toEqual([['DISK_FULL'], [true, false]]);
-    rig.disk.space.isShort = false;
+    rig.disk.space.isLow = false;
     rig.readiness.beat(0);
     expect([rig.reasons, rig.told]).toEqual([[], [true, false, true]]);
   });

@@ -2,11 +2,11 @@ import { describe, expect, it } from 'vitest';
 import { Announcer } from '../../../src/broker/leadership/announcer.js';
 import type { LeadershipReport } from '../../../src/cluster/leadership-change.js';
 import type { LeaderAnnouncement } from '../../../src/broker/base/peer-port.js';
-import { asGroupId, ENTRY_KIND } from '../../../src/raft/types.js';
+import { asRaftGroupId, ENTRY_KIND } from '../../../src/raft/types.js';
 import { Replica } from '../replica.js';
 
 const REPORT: LeadershipReport = {
-  group: asGroupId(1),
+  group: asRaftGroupId(1),
   term: 1,
   leader: 'n1',
   previousLeader: '',

@@ -11,8 +11,8 @@ import { MiniCluster } from '../mini-cluster.js';
 import { MovingPartition } from '../moving-partition.js';
 import type { LeaderBalance } from '../../../src/broker/base/broker-options.js';
 import {
-  BALANCE_MOVES_IN_FLIGHT_MAX,
-  BALANCE_MOVES_PER_SECOND_MAX,
+  BALANCE_TRANSFERS_IN_FLIGHT_MAX,
+  BALANCE_TRANSFERS_PER_SECOND_MAX,
   BALANCE_ROUND_MS,
 } from '../../../src/broker/leadership/balancer.js';
 
@@ -112,7 +112,7 @@ describe('leadership that is handed back', () => {
       for (const { broker } of cluster.members) {
         const assignments = [...broker.cluster.state.byGroup.values()];
         const moving = assignments.filter(
-          ({ group }) => broker.group(group)?.raft.transferTarget !== undefined,
+          ({ group }) => broker.raftGroup(group)?.raft.transferTarget !== undefined,
         );
         inFlightMost = Math.max(inFlightMost, moving.length);
       }
@@ -120,9 +120,9 @@ describe('leadership that is handed back', () => {
       return astray() === 0;
     }, COOL_DOWN_MS + SOON_MS);
     expect(inFlightMost).toBeGreaterThan(0);
-    expect(inFlightMost).toBeLessThanOrEqual(BALANCE_MOVES_IN_FLIGHT_MAX);
+    expect(inFlightMost).toBeLessThanOrEqual(BALANCE_TRANSFERS_IN_FLIGHT_MAX);
     const tookMs = cluster.clock.monotonicMs() - (firstMs ?? 0);
-    const rounds = Math.ceil(most / (BALANCE_MOVES_PER_SECOND_MAX * (BALANCE_ROUND_MS / 1_000)));
+    const rounds = Math.ceil(most / (BALANCE_TRANSFERS_PER_SECOND_MAX * (BALANCE_ROUND_MS / 1_000)));
     // The first round is before the first move that is seen.
     expect(tookMs).toBeGreaterThanOrEqual((rounds - 1.5) * BALANCE_ROUND_MS);
   });
@@ -147,7 +147,7 @@ describe('leadership that is handed back', () => {
     let begun = 0;
     let wasMoving = false;
     const count = (): boolean => {
-      const isMoving = broker.group(group)?.raft.transferTarget !== undefined;
+      const isMoving = broker.raftGroup(group)?.raft.transferTarget !== undefined;
       if (isMoving && !wasMoving) begun += 1;
       wasMoving = isMoving;
       return false;

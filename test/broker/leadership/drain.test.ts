@@ -25,7 +25,7 @@ function depart(id: string, timeoutMs: number = DRAIN_MS_MAX) {
 }
 
 function raftOf(id: string) {
-  const raft = cluster.at(id).broker.group(cluster.group('orders'))?.raft;
+  const raft = cluster.at(id).broker.raftGroup(cluster.group('orders'))?.raft;
   if (raft === undefined) throw new Error(`${id} has no replica`);
   return raft;
 }
@@ -80,7 +80,7 @@ describe('a broker that is told to stop', () => {
     const [leaving = ''] = cluster.ids.filter((id) => id !== leader);
     await cluster.answer(depart(leaving));
     const { broker } = cluster.at(leader);
-    broker.failover.transfer(broker.group(cluster.group('orders'))!, leaving, BLOCK_MS_MAX);
+    broker.failover.transfer(broker.raftGroup(cluster.group('orders'))!, leaving, BLOCK_MS_MAX);
     const startedMs = cluster.clock.monotonicMs();
     await cluster.produced(leader, 'orders', 'meanwhile');
     expect(cluster.clock.monotonicMs() - startedMs).toBeLessThan(50);
@@ -147,7 +147,7 @@ describe('a write that comes while the leadership is on its way', () => {
   it('is told where to go as soon as that is known, and not that nobody leads', async () => {
     const leader = await started();
     const done = depart(leader);
-    expect(raftOf(leader).isHandingOver).toBe(true);
+    expect(raftOf(leader).isTransferBlockingWrites).toBe(true);
     const startedMs = cluster.clock.monotonicMs();
     const error = await rejection(cluster.answer(cluster.produce(leader, 'orders', 'held')));
     expect(error.reason).toBe('NOT_LEADER');
@@ -162,8 +162,8 @@ describe('a write that comes while the leadership is on its way', () => {
     const leader = await started();
     for (const id of cluster.ids.filter((each) => each !== leader)) await cluster.answer(depart(id));
     const { broker } = cluster.at(leader);
-    broker.failover.transfer(broker.group(cluster.group('orders'))!, undefined, BLOCK_MS_MAX);
-    expect(raftOf(leader).isHandingOver).toBe(true);
+    broker.failover.transfer(broker.raftGroup(cluster.group('orders'))!, undefined, BLOCK_MS_MAX);
+    expect(raftOf(leader).isTransferBlockingWrites).toBe(true);
     expect((await cluster.produced(leader, 'orders', 'held')).baseOffset).toBe(0);
   });
 

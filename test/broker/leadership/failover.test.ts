@@ -5,12 +5,12 @@ import type { LeadershipReport } from '../../../src/cluster/leadership-change.js
 import { LeaderTable } from '../../../src/broker/base/leader-table.js';
 import { BellwetherError } from '../../../src/errors/bellwether-error.js';
 import { DEFAULT_RAFT_TUNING } from '../../../src/raft/config.js';
-import { asGroupId, asTerm } from '../../../src/raft/types.js';
+import { asRaftGroupId, asTerm } from '../../../src/raft/types.js';
 import { rejection, Watched } from '../outcomes.js';
 import { PLACEMENT, Replica } from '../replica.js';
 
 const TIMEOUT_MS = 3_000;
-const GROUP = asGroupId(1);
+const GROUP = asRaftGroupId(1);
 const ASSIGNMENT = { topic: 'orders', partition: 0, group: GROUP, ...PLACEMENT };
 
 /** Broker n1, which holds a replica, and what it hears of the others. */

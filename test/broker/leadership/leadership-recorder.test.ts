@@ -7,13 +7,13 @@ import {
 import { LIMITS } from '../../../src/broker/base/limits.js';
 import type { RecordLeadership } from '../../../src/cluster/commands.js';
 import type { LeadershipReport } from '../../../src/cluster/leadership-change.js';
-import { asGroupId } from '../../../src/raft/types.js';
+import { asRaftGroupId } from '../../../src/raft/types.js';
 import { ManualClock } from '../manual-clock.js';
 import { settled } from '../outcomes.js';
 
 function report(group: number): LeadershipReport {
   return {
-    group: asGroupId(group),
+    group: asRaftGroupId(group),
     term: 1,
     leader: 'n1',
     previousLeader: '',
@@ -77,7 +77,7 @@ describe('LeadershipRecorder', () => {
     await rig.pass();
     expect(rig.groups).toEqual([[1, 2]]);
     rig.recorder.changed(report(3));
-    rig.recorder.wroteFirst({ group: asGroupId(1), term: 1, firstWriteUs: 7 });
+    rig.recorder.wroteFirst({ group: asRaftGroupId(1), term: 1, firstWriteUs: 7 });
     await rig.pass();
     expect(rig.submitted).toHaveLength(1);
     await rig.ended();

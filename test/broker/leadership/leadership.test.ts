@@ -2,7 +2,7 @@
 
 import { afterEach, describe, expect, it } from 'vitest';
 import type { LeadershipChange } from '../../../src/cluster/leadership-change.js';
-import { asGroupId, type BrokerId } from '../../../src/raft/types.js';
+import { asRaftGroupId, type BrokerId } from '../../../src/raft/types.js';
 import { submitCommand } from '../../../src/broker/metadata/submit.js';
 import { MiniCluster } from '../mini-cluster.js';
 import { createOrders, failover, TOPIC, toldBy, toldByAll } from '../orders-topic.js';
@@ -42,14 +42,14 @@ describe('the history tells', () => {
     const ofCluster = (id: BrokerId) =>
       cluster
         .at(id)
-        .broker.cluster.state.leadership.ofGroup(asGroupId(0))
+        .broker.cluster.state.leadership.ofGroup(asRaftGroupId(0))
         .map(({ leader }) => leader);
     await cluster.until(() => ofCluster('n2').length === 1);
     const [controller = ''] = ofCluster('n2');
     cluster.crash(controller);
     const [other = ''] = cluster.members.map(({ id }) => id);
     await cluster.until(() => ofCluster(other).length === 2);
-    expect(cluster.at(other).broker.cluster.state.leadership.ofGroup(asGroupId(0))[0]).toMatchObject({
+    expect(cluster.at(other).broker.cluster.state.leadership.ofGroup(asRaftGroupId(0))[0]).toMatchObject({
       topic: '__cluster',
       partition: 0,
       cause: 'CONNECTION_LOST',
@@ -167,7 +167,7 @@ describe('the history tells', () => {
     await toldOf('n1');
     for (const id of ['n2', 'n3']) cluster.crash(id);
     await cluster.run(1_000);
-    expect(cluster.at('n1').broker.group(cluster.group(TOPIC))?.raft.role).toBe('follower');
+    expect(cluster.at('n1').broker.raftGroup(cluster.group(TOPIC))?.raft.role).toBe('follower');
     for (const id of ['n2', 'n3']) await cluster.boot(id);
     const successor = await cluster.elected(TOPIC);
     const change = await toldOf(successor);
@@ -210,7 +210,7 @@ describe('the history tells', () => {
       const partition = led.find((each) => cluster.leaderOf(TOPIC, each) === id);
       if (partition === undefined) continue;
       const { leadership } = cluster.at(id).broker;
-      leadership.acknowledged(asGroupId(999), 1);
+      leadership.acknowledged(asRaftGroupId(999), 1);
       expect(leadership.timeline.size).toBe(0);
     }
   });

@@ -1,20 +1,20 @@
 import { expect, it } from 'vitest';
 
-import { cleanedEverywhere } from '../../../src/broker/maintenance/cleaned-replicas.js';
-import type { ReplicaCleaning } from '../../../src/broker/base/peer-port.js';
+import { minCleanedIndex } from '../../../src/broker/maintenance/cleaned-replicas.js';
+import type { CleanerProgress } from '../../../src/broker/base/peer-port.js';
 import type { RaftGroup } from '../../../src/broker/multiraft/raft-group.js';
-import { asGroupId, asLogIndex } from '../../../src/raft/types.js';
+import { asRaftGroupId, asLogIndex } from '../../../src/raft/types.js';
 
 const MEMBERSHIP = { voters: ['n1', 'n2'], learners: [] };
 const OWN = {
-  id: asGroupId(1),
+  id: asRaftGroupId(1),
   raft: { membership: MEMBERSHIP, newestMembership: { membership: MEMBERSHIP } },
   log: { stored: { cleanedIndex: asLogIndex(90) } },
 } as unknown as RaftGroup;
 
 function answering(answers: Readonly<Record<string, readonly [number, ...string[]]>>) {
   return {
-    readCleaning(to: string): Promise<ReplicaCleaning> {
+    readCleaning(to: string): Promise<CleanerProgress> {
       const [cleanedIndex, ...members] = answers[to] ?? [];
       if (cleanedIndex === undefined) return Promise.reject(new Error(`${to} does not answer`));
       return Promise.resolve({ cleanedIndex: asLogIndex(cleanedIndex), members });
@@ -24,7 +24,7 @@ function answering(answers: Readonly<Record<string, readonly [number, ...string[
 
 it('tells how far all replicas were cleaned, those too that only another one knows', async () => {
   const cleaned = (answers: Parameters<typeof answering>[0]) =>
-    cleanedEverywhere(OWN, 'n1', answering(answers));
+    minCleanedIndex(OWN, 'n1', answering(answers));
   expect(await cleaned({ n2: [100, 'n1', 'n2'] })).toBe(90);
   expect(await cleaned({ n2: [100, 'n1', 'n2', 'n3'], n3: [40, 'n1'] })).toBe(40);
   expect(await cleaned({ n2: [100, 'n1', 'n2', 'n3'] })).toBe(0);

@@ -3,14 +3,17 @@ import { describe, expect, it } from 'vitest';
 import {
   type CleaningPlan,
   cleaningPlan,
-  joinedSegments,
+  groupSegments,
 } from '../../../src/broker/maintenance/cleaning-plan.js';
-import { configInForce } from '../../../src/cluster/topic-config.js';
+import { effectiveTopicConfig } from '../../../src/cluster/topic-config.js';
 import { asLogIndex } from '../../../src/raft/types.js';
 import type { Segment } from '../../../src/storage/format/segment.js';
 
 const NOW_MS = 1_000_000;
-const CONFIG = { ...configInForce({ cleanup_policy: 1, delete_retention_ms: 10_000 }), segment_bytes: 250 };
+const CONFIG = {
+  ...effectiveTopicConfig({ cleanup_policy: 1, delete_retention_ms: 10_000 }),
+  segment_bytes: 250,
+};
 
 /** A hundred entries and bytes each; `cleaned` says up to where the first ones were, and since when. */
 function segments(count: number, cleaned: readonly (readonly [upTo: number, sinceMs: number])[]): Segment[] {
@@ -77,8 +80,8 @@ describe('the plan of a cleaning', () => {
       [400, recentMs],
     ]);
     const plan = planned(stored, { min_cleanable_dirty_percent: 0 })!;
-    const parts = joinedSegments(plan, asLogIndex(650), CONFIG, NOW_MS);
+    const parts = groupSegments(plan, asLogIndex(650), CONFIG, NOW_MS);
     expect(parts.map((part) => part.map(({ number }) => number))).toEqual([[0, 1], [2], [3], [4, 5], [6]]);
-    expect(joinedSegments(plan, asLogIndex(600), CONFIG, NOW_MS)).toHaveLength(4);
+    expect(groupSegments(plan, asLogIndex(600), CONFIG, NOW_MS)).toHaveLength(4);
   });
 });

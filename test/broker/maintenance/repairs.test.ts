@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 
 import { Repairs, type Replica } from '../../../src/broker/maintenance/repairs.js';
-import { asGroupId, asLogIndex } from '../../../src/raft/types.js';
+import { asRaftGroupId, asLogIndex } from '../../../src/raft/types.js';
 import { FaultyDisk, settle } from '../../storage/faulty-file-system.js';
 import { entry, GroupWriter, openJournal } from '../../storage/journal-harness.js';
 
@@ -32,13 +32,13 @@ it('finds its way in a file of the journal though the index and the header of a 
   disk.kill();
 
   const { journal: again, groups } = await openJournal(disk, OPTIONS);
-  const { log } = groups.get(asGroupId(1))!;
+  const { log } = groups.get(asRaftGroupId(1))!;
   const replica: Replica = { log, voters: ['n1', 'n2'] };
   const repairs = new Repairs({
     self: 'n1',
     transport: { readEntries: (_to, _group, from) => Promise.resolve(ENTRIES.slice(from - 1)) },
     replica: () => replica,
-    canAsk: () => true,
+    canRepairFrom: () => true,
     log: () => undefined,
   });
   again.listen({
@@ -46,7 +46,7 @@ it('finds its way in a file of the journal though the index and the header of a 
     onFailed: (error) => {
       throw error;
     },
-    mend: (group, damage) => repairs.mend(group, damage),
+    repairSegment: (group, damage) => repairs.repairSegment(group, damage),
   });
   const read = await log.readEntries(asLogIndex(1), asLogIndex(LAST + 1), 1_000_000);
   expect(read.map(({ payload }) => Buffer.from(payload).toString())).toEqual(

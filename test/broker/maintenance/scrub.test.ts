@@ -2,8 +2,8 @@
 import { expect, it } from 'vitest';
 
 import { Repairs, type Replica } from '../../../src/broker/maintenance/repairs.js';
-import { Scrub, SCRUB_FIRST_MS } from '../../../src/broker/maintenance/scrub.js';
-import { asGroupId } from '../../../src/raft/types.js';
+import { Scrub, SCRUB_INITIAL_DELAY_MS } from '../../../src/broker/maintenance/scrub.js';
+import { asRaftGroupId } from '../../../src/raft/types.js';
 import { FaultyDisk, settle } from '../../storage/faulty-file-system.js';
 import { entry, GroupWriter, openJournal, snapshotOf } from '../../storage/journal-harness.js';
 import { ManualClock } from '../manual-clock.js';
@@ -31,7 +31,7 @@ it('mends what the log has, and does not miss what was deleted before it', async
   for (const index of [2, 6]) disk.flipBit(path, (index - 1) * FRAME_BYTES + 100);
   disk.kill();
   const { groups } = await openJournal(disk, OPTIONS);
-  const { log } = groups.get(asGroupId(1))!;
+  const { log } = groups.get(asRaftGroupId(1))!;
   log.install(snapshotOf(4, 1, 'state', 'n1'));
 
   const clock = new ManualClock();
@@ -42,7 +42,7 @@ it('mends what the log has, and does not miss what was deleted before it', async
     // It has deleted nothing yet.
     transport: { readEntries: (_to, _group, from) => Promise.resolve(ENTRIES.slice(from - 1)) },
     replica: () => replica,
-    canAsk: () => true,
+    canRepairFrom: () => true,
     log: (message) => said.push(message),
   });
   const scrub = new Scrub({
@@ -55,7 +55,7 @@ it('mends what the log has, and does not miss what was deleted before it', async
     },
   });
   scrub.start();
-  clock.advance(SCRUB_FIRST_MS);
+  clock.advance(SCRUB_INITIAL_DELAY_MS);
   for (let i = 0; i < 100; i++) {
     await settle();
     clock.advance(1_000);

@@ -1,5 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { CLUSTER_SUBJECT, ClusterHost, spreads } from '../../../src/broker/metadata/cluster-host.js';
+import {
+  CLUSTER_SUBJECT,
+  ClusterHost,
+  requiresPropagation,
+} from '../../../src/broker/metadata/cluster-host.js';
 import { noLeader } from '../../../src/broker/base/errors.js';
 import type { ClusterChange } from '../../../src/cluster/cluster-types.js';
 import { type ClusterCommand, decodeResult, encodeCommand } from '../../../src/cluster/commands.js';
@@ -58,7 +62,7 @@ class Rig {
   append(command: ClusterCommand, timeoutMs = TIMEOUT_MS) {
     const elsewhere = () => noLeader(CLUSTER_SUBJECT);
     const done = this.cluster.append(
-      { payload: encodeCommand(command), spreads: spreads(command) },
+      { payload: encodeCommand(command), requiresPropagation: requiresPropagation(command) },
       timeoutMs,
       elsewhere,
     );

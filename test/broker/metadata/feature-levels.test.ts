@@ -60,13 +60,13 @@ class Rig {
       kafkaAddress: '',
       metadataIndex: 1,
     };
-    this.levels.heard({ broker, featureLevel, version: `0.${String(featureLevel)}.0`, ...where });
+    this.levels.recordPeer({ broker, featureLevel, version: `0.${String(featureLevel)}.0`, ...where });
   }
 
   /** Lets time pass, and returns the level that is in force then. */
   async after(ms: number): Promise<number> {
     this.clock.advance(ms);
-    this.levels.look();
+    this.levels.update();
     await Promise.resolve();
     return this.state.featureLevel;
   }

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DeadlineQueue } from '../../../src/broker/multiraft/deadline-queue.js';
-import { asGroupId } from '../../../src/raft/types.js';
+import { asRaftGroupId } from '../../../src/raft/types.js';
 
 const instant = fc.integer({ min: 0, max: 60 });
 const command = fc.oneof(
@@ -17,7 +17,7 @@ describe('DeadlineQueue', () => {
         const model = new Map<number, number>();
         for (const each of commands) {
           if ('group' in each) {
-            queue.note(asGroupId(each.group), each.atMs);
+            queue.schedule(asRaftGroupId(each.group), each.atMs);
             model.set(each.group, Math.min(each.atMs, model.get(each.group) ?? Infinity));
           } else {
             const due = [...model].filter(([, atMs]) => atMs <= each.takeMs).sort((a, b) => a[1] - b[1]);
@@ -34,14 +34,14 @@ describe('DeadlineQueue', () => {
 
   it('is never due for a group without a deadline', () => {
     const queue = new DeadlineQueue();
-    for (let group = 1; group <= 10_000; group++) queue.note(asGroupId(group), Infinity);
+    for (let group = 1; group <= 10_000; group++) queue.schedule(asRaftGroupId(group), Infinity);
     expect(queue.firstMs).toBe(Infinity);
     expect(queue.takeDue(Number.MAX_VALUE, Infinity)).toEqual([]);
   });
 
   it('takes a group once, however often it was noted', () => {
     const queue = new DeadlineQueue();
-    for (const atMs of [30, 20, 10, 20, 30]) queue.note(asGroupId(1), atMs);
+    for (const atMs of [30, 20, 10, 20, 30]) queue.schedule(asRaftGroupId(1), atMs);
     expect(queue.takeDue(100, Infinity)).toEqual([1]);
     expect(queue.takeDue(100, Infinity)).toEqual([]);
   });

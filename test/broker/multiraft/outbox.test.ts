@@ -7,7 +7,7 @@ import {
 } from '../../../src/broker/multiraft/outbox.js';
 import { VoteExchange } from '../../../src/broker/multiraft/vote-exchange.js';
 import { BrokerMetrics } from '../../../src/metrics/broker-metrics.js';
-import { asGroupId, asLogIndex, asTerm, ENTRY_KIND } from '../../../src/raft/types.js';
+import { asRaftGroupId, asLogIndex, asTerm, ENTRY_KIND } from '../../../src/raft/types.js';
 import { accepted, append, entry, voteRequest } from '../../raft/make.js';
 import { FakeTransport } from '../fake-transport.js';
 import { ManualClock } from '../manual-clock.js';
@@ -25,7 +25,7 @@ class Rig {
   addAppend(group: number, bytes: number): void {
     const payload = new Uint8Array(bytes);
     const one = { index: asLogIndex(1), term: asTerm(1), kind: ENTRY_KIND.RECORD_BATCH, payload };
-    this.outbox.add(asGroupId(group), append({ from: 'n1', to: 'n2', term: 1, entries: [one] }));
+    this.outbox.add(asRaftGroupId(group), append({ from: 'n1', to: 'n2', term: 1, entries: [one] }));
   }
 
   /** The groups of each message that was sent. */
@@ -35,7 +35,7 @@ class Rig {
 }
 
 const announcement = (group: number) => ({
-  group: asGroupId(group),
+  group: asRaftGroupId(group),
   term: asTerm(1),
   leader: 'n1',
   inSyncReplicas: ['n1'],
@@ -47,7 +47,7 @@ describe('Outbox', () => {
     const { outbox, transport } = new Rig();
     for (let group = 1; group <= 500; group++) {
       for (const to of ['n2', 'n3']) {
-        const id = asGroupId(group);
+        const id = asRaftGroupId(group);
         outbox.add(id, append({ from: 'n1', to, term: 1, entries: [entry(1, 1)] }));
         outbox.add(id, accepted('n1', to, 1, 1));
         outbox.add(id, voteRequest({ from: 'n1', to, term: 2, last: [1, 1] }));
@@ -111,7 +111,7 @@ describe('Outbox', () => {
     const { outbox, transport } = new Rig();
     for (let group = 1; group <= PEER_MESSAGE_GROUPS_MAX + 1; group++) {
       const request = voteRequest({ from: 'n1', to: 'n2', term: 1, last: [0, 0] });
-      outbox.add(asGroupId(group), request);
+      outbox.add(asRaftGroupId(group), request);
     }
     outbox.flush();
     expect(transport.votes.map(({ requests }) => requests.length)).toEqual([PEER_MESSAGE_GROUPS_MAX, 1]);
@@ -119,7 +119,7 @@ describe('Outbox', () => {
 
   it('brings a vote back into the call that asked for it, and sends no message', async () => {
     const { outbox, transport, votes } = new Rig();
-    const group = asGroupId(7);
+    const group = asRaftGroupId(7);
     const request = voteRequest({ from: 'n2', to: 'n1', term: 3, last: [0, 0] });
     const answers = votes.collect([{ group, message: request }]);
     const message = {

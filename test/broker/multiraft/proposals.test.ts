@@ -29,7 +29,7 @@ class Rig extends Replica {
       subject: SUBJECT,
       kind: ENTRY_KIND.RECORD_BATCH,
       payload: new Uint8Array(bytes),
-      elsewhere: () => noLeader(SUBJECT),
+      notLeaderError: () => noLeader(SUBJECT),
     };
   }
 

@@ -13,7 +13,7 @@ const SUBJECT = { topic: 'orders', partition: 0 };
 
 class Rig extends Replica {
   read(): Promise<void> {
-    const read: Read = { group: this.host, subject: SUBJECT, elsewhere: () => noLeader(SUBJECT) };
+    const read: Read = { group: this.host, subject: SUBJECT, notLeaderError: () => noLeader(SUBJECT) };
     const done = confirmed(this.clock, read, TIMEOUT_MS);
     this.pump();
     done.catch(() => undefined);

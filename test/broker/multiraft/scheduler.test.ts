@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { BrokerMetrics } from '../../../src/metrics/broker-metrics.js';
 import { Outbox } from '../../../src/broker/multiraft/outbox.js';
-import { REST_MS, Scheduler } from '../../../src/broker/multiraft/scheduler.js';
+import { PASS_BATCHING_WINDOW_MS, Scheduler } from '../../../src/broker/multiraft/scheduler.js';
 import type { JournalListener } from '../../../src/storage/journal/journal-options.js';
 import { append, entry } from '../../raft/make.js';
 import { ManualClock } from '../manual-clock.js';
@@ -46,7 +46,7 @@ function follower() {
   const scheduler = new Scheduler(clock, journal, outbox, {
     groupAdvanced: () => undefined,
     isHeavy: () => false,
-    mend: () => Promise.resolve(),
+    repairSegment: () => Promise.resolve(),
     failed: (error) => {
       throw error;
     },
@@ -70,7 +70,11 @@ function follower() {
 describe('a pass of the ready loop', () => {
   it('waits for nothing when the loop was at rest, and for other input soon after another pass', () => {
     const { clock, scheduler } = follower();
-    for (const restMs of [2 * REST_MS, REST_MS / 2, 2 * REST_MS]) {
+    for (const restMs of [
+      2 * PASS_BATCHING_WINDOW_MS,
+      PASS_BATCHING_WINDOW_MS / 2,
+      2 * PASS_BATCHING_WINDOW_MS,
+    ]) {
       clock.advance(restMs);
       scheduler.wakeOutbox();
       clock.runDeferred();

@@ -3,13 +3,13 @@ import { LIMITS } from '../../../src/broker/base/limits.js';
 import type { InGroup } from '../../../src/broker/base/peer-port.js';
 import { VoteExchange } from '../../../src/broker/multiraft/vote-exchange.js';
 import type { VoteReply, VoteRequest } from '../../../src/raft/messages.js';
-import { asGroupId, asLogIndex, asTerm } from '../../../src/raft/types.js';
+import { asRaftGroupId, asLogIndex, asTerm } from '../../../src/raft/types.js';
 import { voteRequest } from '../../raft/make.js';
 import { ManualClock } from '../manual-clock.js';
 
 function request(group: number, term = 1, preVote = false, from = 'n2'): InGroup<VoteRequest> {
   const message = voteRequest({ from, to: 'n1', term, preVote, last: [0, 0] });
-  return { group: asGroupId(group), message };
+  return { group: asRaftGroupId(group), message };
 }
 
 function reply({ group, message }: InGroup<VoteRequest>, granted = true): InGroup<VoteReply> {
@@ -40,10 +40,10 @@ describe('VoteExchange', () => {
     const exchange = new VoteExchange(new ManualClock());
     const requests = [request(1), request(2), request(3)];
     const answers = exchange.collect(requests);
-    exchange.answer(reply(requests[2]!));
-    exchange.answer(reply(requests[0]!, false));
+    exchange.deliver(reply(requests[2]!));
+    exchange.deliver(reply(requests[0]!, false));
     expect(await isSettled(answers)).toBe(false);
-    exchange.answer(reply(requests[1]!));
+    exchange.deliver(reply(requests[1]!));
     const groups = (await answers).map(({ group, message }) => [group, message.granted]);
     expect(groups).toEqual([
       [3, true],
@@ -57,7 +57,7 @@ describe('VoteExchange', () => {
     const exchange = new VoteExchange(clock);
     const requests = [request(1), request(2)];
     const answers = exchange.collect(requests);
-    exchange.answer(reply(requests[0]!));
+    exchange.deliver(reply(requests[0]!));
     exchange.close();
     expect((await answers).map(({ group }) => group)).toEqual([1]);
     expect(clock.pendingTimers).toBe(0);
@@ -68,9 +68,9 @@ describe('VoteExchange', () => {
     const exchange = new VoteExchange(clock);
     const requests = [request(1), request(2)];
     const answers = exchange.collect(requests);
-    exchange.answer(reply(requests[0]!));
+    exchange.deliver(reply(requests[0]!));
     clock.advance(LIMITS.voteWaitMs);
-    exchange.answer(reply(requests[1]!));
+    exchange.deliver(reply(requests[1]!));
     expect((await answers).map(({ group }) => group)).toEqual([1]);
   });
 
@@ -89,17 +89,17 @@ describe('VoteExchange', () => {
       request(2, 5, true),
       request(1, 5, true, 'n3'),
     ]) {
-      exchange.answer(reply(other));
+      exchange.deliver(reply(other));
     }
     expect(await isSettled(answers)).toBe(false);
-    exchange.answer(reply(request(1, 5, true)));
+    exchange.deliver(reply(request(1, 5, true)));
     await expect(answers).resolves.toHaveLength(1);
   });
 
   it('answers every call that asked the same, as after a repeated request', async () => {
     const exchange = new VoteExchange(new ManualClock());
     const both = [exchange.collect([request(1)]), exchange.collect([request(1)])];
-    exchange.answer(reply(request(1)));
+    exchange.deliver(reply(request(1)));
     expect((await Promise.all(both)).map((answers) => answers.length)).toEqual([1, 1]);
   });
 
@@ -107,10 +107,10 @@ describe('VoteExchange', () => {
     const clock = new ManualClock();
     const exchange = new VoteExchange(clock);
     const answers = exchange.collect([request(1)]);
-    exchange.answer(reply(request(1)));
+    exchange.deliver(reply(request(1)));
     await answers;
     expect(clock.pendingTimers).toBe(0);
-    exchange.answer(reply(request(1)));
+    exchange.deliver(reply(request(1)));
     const later = exchange.collect([request(1)]);
     expect(await isSettled(later)).toBe(false);
   });

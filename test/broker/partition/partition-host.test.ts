@@ -1,9 +1,9 @@
-import { configInForce } from '../../../src/cluster/topic-config.js';
+import { effectiveTopicConfig } from '../../../src/cluster/topic-config.js';
 import { describe, expect, it } from 'vitest';
 import { PartitionHost } from '../../../src/broker/partition/partition-host.js';
 import { WriteTimes } from '../../../src/metrics/write-phases.js';
 import { noLeader } from '../../../src/broker/base/errors.js';
-import { asGroupId, asLogIndex, ENTRY_KIND } from '../../../src/raft/types.js';
+import { asRaftGroupId, asLogIndex, ENTRY_KIND } from '../../../src/raft/types.js';
 import { encodeRecordBatch } from '../../../src/records/batch-encode.js';
 import { readBatchHeader } from '../../../src/records/batch-header.js';
 import { asOffset, type Offset } from '../../../src/records/offset.js';
@@ -16,7 +16,7 @@ const TIMEOUT_MS = 500;
 const ASSIGNMENT = {
   topic: 'orders',
   partition: 2,
-  group: asGroupId(1),
+  group: asRaftGroupId(1),
   ...PLACEMENT,
 };
 
@@ -31,7 +31,7 @@ class Rig {
     ASSIGNMENT,
     this.clock,
     () => noLeader(ASSIGNMENT),
-    () => configInForce({}),
+    () => effectiveTopicConfig({}),
   );
   readonly times = new WriteTimes(this.clock.monotonicMs());
   readonly replica = new Replica({ machine: this.partition, clock: this.clock });

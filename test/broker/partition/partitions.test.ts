@@ -5,7 +5,7 @@ import { noLeader } from '../../../src/broker/base/errors.js';
 import { Workload } from '../../../src/broker/base/workload.js';
 import { ClusterState } from '../../../src/cluster/cluster-state.js';
 import type { ClusterCommand } from '../../../src/cluster/commands.js';
-import { asLogIndex, type GroupId } from '../../../src/raft/types.js';
+import { asLogIndex, type RaftGroupId } from '../../../src/raft/types.js';
 import { ManualClock } from '../manual-clock.js';
 import { Replica } from '../replica.js';
 
@@ -15,7 +15,7 @@ function registration(id: string, incarnation: string): ClusterCommand {
 
 it('a replaced disk keeps no replica by a metadata that tells of the disk before it (B12)', () => {
   const state = new ClusterState();
-  const created: GroupId[] = [];
+  const created: RaftGroupId[] = [];
   const clock = new ManualClock();
   const partitions = new Partitions({
     self: 'n3',
@@ -27,7 +27,7 @@ it('a replaced disk keeps no replica by a metadata that tells of the disk before
     log: () => undefined,
     state: () => state,
     unclaimed: new Map(),
-    elsewhere: (_group, subject) => noLeader(subject),
+    notLeaderError: (_group, subject) => noLeader(subject),
     createGroup: (group, _spec, machine) => {
       created.push(group);
       return new Replica({ group, machine }).host;
@@ -43,7 +43,7 @@ it('a replaced disk keeps no replica by a metadata that tells of the disk before
   apply(registration('n3', 'old'));
   const assignments = [['n1', 'n2', 'n3']];
   apply({ kind: 'createTopic', topic: 't', replicationFactor: 3, assignments });
-  partitions.adopt();
+  partitions.reconcileAll();
   expect(created).toEqual([]);
   apply({ kind: 'replaceBroker', id: 'n3' });
   const { group } = state.partition('t', 0) ?? expect.unreachable();

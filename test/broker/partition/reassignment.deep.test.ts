@@ -130,7 +130,7 @@ describe('a partition that is moved', () => {
     await partition.move('n4', 'n5', 'n3');
     await cluster.run(2);
     await cluster.deleteTopic('n2', 't');
-    await cluster.until(() => cluster.members.every(({ broker }) => broker.group(group) === undefined));
+    await cluster.until(() => cluster.members.every(({ broker }) => broker.raftGroup(group) === undefined));
     await cluster.run(2_000);
     for (const { broker } of cluster.members) expect(broker.table.leaderOf(group)).toBeUndefined();
   });
@@ -197,13 +197,15 @@ it('a group that is as it should be costs nothing: no commands, no messages, no 
   await partition.topicOn('n1', 'n2', 'n3');
   await cluster.run(5_000);
   const before = cluster.members.map(({ broker }) => broker.cluster.appliedIndex);
-  const last = cluster.members.map(({ broker }) => broker.group(cluster.group('t'))?.raft.lastIndex);
+  const last = cluster.members.map(({ broker }) => broker.raftGroup(cluster.group('t'))?.raft.lastIndex);
   await cluster.run(20_000);
   expect(cluster.members.map(({ broker }) => broker.cluster.appliedIndex)).toEqual(before);
-  expect(cluster.members.map(({ broker }) => broker.group(cluster.group('t'))?.raft.lastIndex)).toEqual(last);
+  expect(cluster.members.map(({ broker }) => broker.raftGroup(cluster.group('t'))?.raft.lastIndex)).toEqual(
+    last,
+  );
   for (const { broker } of cluster.members) {
     for (const id of [CLUSTER_GROUP, cluster.group('t')]) {
-      expect(broker.group(id)?.raft.deadlineMs ?? Infinity).toBe(Infinity);
+      expect(broker.raftGroup(id)?.raft.deadlineMs ?? Infinity).toBe(Infinity);
     }
   }
 });

@@ -67,7 +67,7 @@ describe('Liveness', () => {
       const rig = new Rig().connect();
       rig.clock.advance(1_000);
       rig.answers = false;
-      rig.liveness.heartbeatStreamRenewing('n2');
+      rig.liveness.heartbeatStreamReconnecting('n2');
       rig.clock.advance(LIMITS.streamGraceMs - 1);
       expect(rig.up).toBe(true);
       rig.liveness.heartbeatStream('n2', stands);
@@ -82,7 +82,7 @@ describe('Liveness', () => {
     const rig = new Rig().connect();
     rig.clock.advance(1_000);
     rig.answers = false;
-    rig.liveness.heartbeatStreamRenewing('n2');
+    rig.liveness.heartbeatStreamReconnecting('n2');
     rig.clock.advance(LIMITS.streamGraceMs + HEARTBEAT_INTERVAL_MS);
     expect(rig.downs).toMatchObject([{ cause: 'HEARTBEAT_MISSED' }]);
   });
@@ -180,7 +180,7 @@ describe('Liveness', () => {
     rig.liveness.heartbeatStream('n2', true);
     rig.liveness.confirmed('n2', sent);
     rig.clock.advance(10 * LIMITS.heartbeatTimeoutMsMax);
-    expect([rig.up, rig.liveness.reaches('n2'), rig.sent.length]).toEqual([false, false, sent]);
+    expect([rig.up, rig.liveness.isConnectedTo('n2'), rig.sent.length]).toEqual([false, false, sent]);
     rig.liveness.remove('n2');
     expect(rig.downs).toHaveLength(1);
   });
@@ -189,7 +189,7 @@ describe('Liveness', () => {
     const rig = new Rig().connect();
     rig.liveness.remove('n2');
     rig.liveness.add('n2');
-    expect([rig.up, rig.liveness.reaches('n2')]).toEqual([false, false]);
+    expect([rig.up, rig.liveness.isConnectedTo('n2')]).toEqual([false, false]);
     rig.liveness.dataStream('n2', true);
     rig.liveness.heartbeatStream('n2', true);
     rig.clock.advance(rig.delayMs);

@@ -36,7 +36,7 @@ class Rig {
       addressBook,
       state: () => this.state,
       metadataIndex: () => this.metadataIndex,
-      unsure: () => this.unsure,
+      staleMetadataError: () => this.unsure,
       defer: (run) => this.#deferred.push(run),
       connect: (peer, addresses) => this.links.set(peer, addresses),
       disconnect: (peer) => {

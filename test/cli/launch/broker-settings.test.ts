@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { addBroker, initAuthority } from '../../../src/security/certificate-folder.js';
+import { addBroker, initAuthority } from '../../../src/security/certificate-directory.js';
 import { run } from '../run.js';
 
 const FILE = {

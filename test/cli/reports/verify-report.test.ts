@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { print } from '../../../src/cli/base/output.js';
 import { verdictReport } from '../../../src/cli/reports/verify-report.js';
 import { Recorder } from '../../../src/verify/recorder.js';
-import { judge } from '../../../src/verify/verdict.js';
+import { buildVerdict } from '../../../src/verify/verdict.js';
 
 it('is a line for each fact, its name first, then the partitions', async () => {
   const circumstances = {
@@ -17,7 +17,7 @@ it('is a line for each fact, its name first, then the partitions', async () => {
   await print(
     { isTty: false, write },
     'table',
-    verdictReport(judge(new Recorder('t', 1, 16), circumstances)),
+    verdictReport(buildVerdict(new Recorder('t', 1, 16), circumstances)),
   );
   expect(lines).toEqual(
     expect.arrayContaining(['ok\ttrue', 'topic\tt', 'failovers\t3', 'faults\tkill 2', 'brokers_down\tn3']),

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { ConsumeRequest, ConsumeResponse } from '../../../gen/bellwether/v1/log_service.js';
 import type { CommitOffsetsRequest } from '../../../gen/bellwether/v1/offset_service.js';
-import type { ConsumerOptions } from '../../../src/client/types/types-consumer.js';
+import type { ConsumerOptions } from '../../../src/client/types/consumer.js';
 import { BellwetherError } from '../../../src/errors/bellwether-error.js';
 import { type ConsumerGroupOffset, isFenced } from '../../../src/log/consumer-group-offset.js';
 import { encodeRecordBatch } from '../../../src/records/batch-encode.js';

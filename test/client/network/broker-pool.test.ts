@@ -1,6 +1,6 @@
 /** The channels of one client. */
 import { afterEach, describe, expect, it } from 'vitest';
-import { BrokerPool, dialled } from '../../../src/client/network/broker-pool.js';
+import { BrokerPool, awaitConnected } from '../../../src/client/network/broker-pool.js';
 import { connect } from '../../../src/client/connect.js';
 import { refusedAddress } from '../fake-broker.js';
 import type { BellwetherError } from '../../../src/errors/bellwether-error.js';
@@ -29,8 +29,8 @@ describe('a channel that could not connect', () => {
 
   it('takes no request whose time is up: that would be in doubt, though it was never sent', async () => {
     const connection = pool.connection(await refusedAddress());
-    await dialled(connection, 2_000);
-    expect((await rejection(dialled(connection, 0))).reason).toBe('CONNECTION_FAILED');
+    await awaitConnected(connection, 2_000);
+    expect((await rejection(awaitConnected(connection, 0))).reason).toBe('CONNECTION_FAILED');
   });
 
   it('is discarded by the call that it failed', async () => {

@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest';
 import {
   attemptTimeoutMs,
   type Effect,
-  maySendAgain,
-  PAUSE_MAX_MS,
-  PAUSE_MIN_MS,
-  pauseMs,
+  canRetry,
+  BACKOFF_MAX_MS,
+  BACKOFF_MIN_MS,
+  backoffMs,
 } from '../../../src/client/network/retry-policy.js';
 import { ERROR_TABLE } from '../../../src/errors/error-table.js';
 import { BellwetherError } from '../../../src/errors/bellwether-error.js';
@@ -15,7 +15,7 @@ const REASONS = Object.keys(ERROR_TABLE) as Reason[]; // The keys are the reason
 
 describe('maySendAgain', () => {
   const retried = (effect: Effect): Reason[] =>
-    REASONS.filter((reason) => maySendAgain(new BellwetherError(reason, 'x'), effect));
+    REASONS.filter((reason) => canRetry(new BellwetherError(reason, 'x'), effect));
   const withRetryClass = (...classes: string[]): Reason[] =>
     REASONS.filter((reason) => classes.includes(ERROR_TABLE[reason].retry));
 
@@ -50,18 +50,18 @@ describe('maySendAgain', () => {
   );
 
   it('a read is sent again after an unknown outcome, but a defect is reported', () => {
-    expect(maySendAgain(new BellwetherError('CONNECTION_LOST', 'x'), 'read')).toBe(true);
-    expect(maySendAgain(new BellwetherError('INTERNAL', 'x'), 'read')).toBe(false);
+    expect(canRetry(new BellwetherError('CONNECTION_LOST', 'x'), 'read')).toBe(true);
+    expect(canRetry(new BellwetherError('INTERNAL', 'x'), 'read')).toBe(false);
   });
 });
 
 describe('pauseMs', () => {
   it('doubles from half of 20 ms to at most 500 ms, whatever the number of pauses', () => {
-    expect(pauseMs(0, 0)).toBe(PAUSE_MIN_MS / 2);
-    expect(pauseMs(1, 0)).toBe(PAUSE_MIN_MS);
+    expect(backoffMs(0, 0)).toBe(BACKOFF_MIN_MS / 2);
+    expect(backoffMs(1, 0)).toBe(BACKOFF_MIN_MS);
     for (const pauses of [5, 20, 5000]) {
-      expect(pauseMs(pauses, 0)).toBe(PAUSE_MAX_MS / 2);
-      expect(pauseMs(pauses, 0.999_999)).toBeLessThanOrEqual(PAUSE_MAX_MS);
+      expect(backoffMs(pauses, 0)).toBe(BACKOFF_MAX_MS / 2);
+      expect(backoffMs(pauses, 0.999_999)).toBeLessThanOrEqual(BACKOFF_MAX_MS);
     }
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { HEADROOM_BYTES, RecycledMemory } from '../../../src/client/producer/batch-memory.js';
+import { HEADROOM_BYTES, BufferPool } from '../../../src/client/producer/batch-memory.js';
 import { PendingBatch } from '../../../src/client/producer/pending-batch.js';
 import { BellwetherError } from '../../../src/errors/bellwether-error.js';
 
@@ -7,7 +7,7 @@ const KIB = 1024;
 const BATCH_BYTES = 256 * KIB;
 const RECORD = { key: undefined, value: new Uint8Array(100 * KIB), headers: [], timestampMs: 0 };
 
-function batchIn(memory: RecycledMemory): PendingBatch {
+function batchIn(memory: BufferPool): PendingBatch {
   const batch = new PendingBatch(0, BATCH_BYTES, memory, 0, 1_000);
   batch.tryAppend(RECORD);
   return batch;
@@ -15,40 +15,40 @@ function batchIn(memory: RecycledMemory): PendingBatch {
 
 describe('RecycledMemory', () => {
   it('hands a block out again that was given back, with room in front of it', () => {
-    const memory = new RecycledMemory(BATCH_BYTES);
-    const block = memory.take(64 * KIB);
+    const memory = new BufferPool(BATCH_BYTES);
+    const block = memory.allocate(64 * KIB);
     expect(block.length).toBe(64 * KIB);
     expect(block.byteOffset).toBe(HEADROOM_BYTES);
-    memory.giveBack(block);
-    expect(memory.take(4 * KIB)).not.toBe(block);
-    expect(memory.take(64 * KIB)).toBe(block);
-    expect(memory.take(64 * KIB)).not.toBe(block);
+    memory.free(block);
+    expect(memory.allocate(4 * KIB)).not.toBe(block);
+    expect(memory.allocate(64 * KIB)).toBe(block);
+    expect(memory.allocate(64 * KIB)).not.toBe(block);
   });
 
   it('keeps 4 MiB at most, and none that is larger than a batch', () => {
-    const memory = new RecycledMemory(BATCH_BYTES);
-    for (let i = 0; i < 20; i += 1) memory.giveBack(new Uint8Array(BATCH_BYTES));
+    const memory = new BufferPool(BATCH_BYTES);
+    for (let i = 0; i < 20; i += 1) memory.free(new Uint8Array(BATCH_BYTES));
     expect(memory.freeBytes).toBe(4096 * KIB);
-    const other = new RecycledMemory(BATCH_BYTES);
-    other.giveBack(new Uint8Array(BATCH_BYTES + 1));
+    const other = new BufferPool(BATCH_BYTES);
+    other.free(new Uint8Array(BATCH_BYTES + 1));
     expect(other.freeBytes).toBe(0);
   });
 });
 
 describe('the memory of a batch', () => {
   it('is used again once its broker has answered', () => {
-    const memory = new RecycledMemory(BATCH_BYTES);
+    const memory = new BufferPool(BATCH_BYTES);
     const batch = batchIn(memory);
     const before = memory.freeBytes;
     const { recordBatch, headroomBytes } = batch.take();
     expect(headroomBytes).toBe(HEADROOM_BYTES);
     batch.resolve({ baseOffset: 0, term: 1 });
     expect(memory.freeBytes).toBe(before + BATCH_BYTES);
-    expect(memory.take(BATCH_BYTES).buffer).toBe(recordBatch.buffer);
+    expect(memory.allocate(BATCH_BYTES).buffer).toBe(recordBatch.buffer);
   });
 
   it('is not used again after it was sent twice: the first stream may still read it', () => {
-    const memory = new RecycledMemory(BATCH_BYTES);
+    const memory = new BufferPool(BATCH_BYTES);
     const batch = batchIn(memory);
     const before = memory.freeBytes;
     batch.take();
@@ -58,7 +58,7 @@ describe('the memory of a batch', () => {
   });
 
   it('is not used again after it was given up: its stream may still read it', () => {
-    const memory = new RecycledMemory(BATCH_BYTES);
+    const memory = new BufferPool(BATCH_BYTES);
     const batch = batchIn(memory);
     const before = memory.freeBytes;
     batch.take();

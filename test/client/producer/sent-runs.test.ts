@@ -1,6 +1,6 @@
 import { promiseHooks } from 'node:v8';
 import { expect, it } from 'vitest';
-import { RecycledMemory } from '../../../src/client/producer/batch-memory.js';
+import { BufferPool } from '../../../src/client/producer/batch-memory.js';
 import { PendingBatch } from '../../../src/client/producer/pending-batch.js';
 import { SentRuns } from '../../../src/client/producer/sent-runs.js';
 
@@ -8,7 +8,7 @@ it.each(['acknowledged', 'settled'] as const)(
   '%s makes no promise for each of the records that alternate between partitions',
   async (how) => {
     const batches = [100, 5_000].map((baseOffset) => {
-      const batch = new PendingBatch(0, 1_024, new RecycledMemory(1_024), 0, 0);
+      const batch = new PendingBatch(0, 1_024, new BufferPool(1_024), 0, 0);
       batch.resolve({ baseOffset, term: 1 });
       return batch;
     });

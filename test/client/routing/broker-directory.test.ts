@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import {
   ADDRESSES_MAX,
   BrokerDirectory,
-  FAILED_LAST_MS,
+  FAILURE_PENALTY_MS,
 } from '../../../src/client/routing/broker-directory.js';
 
 describe('BrokerDirectory', () => {
@@ -30,20 +30,20 @@ describe('BrokerDirectory', () => {
   it('keeps the given addresses and the broker in use when it learns others', () => {
     const directory = new BrokerDirectory(['a:1', 'b:1']);
     directory.failed('a:1');
-    directory.learn([
+    directory.setBrokers([
       { id: 'n3', address: 'c:1' },
       { id: 'n2', address: 'b:1' },
     ]);
     expect(directory.pick()).toBe('b:1');
     expect(directory.size).toBe(3);
     expect(directory.addressOf('n3')).toBe('c:1');
-    directory.learn([]);
+    directory.setBrokers([]);
     expect(directory.size).toBe(2);
   });
 
   it('stays within its bound', () => {
     const directory = new BrokerDirectory(['a:1']);
-    directory.learn(Array.from({ length: 1000 }, (_, n) => ({ id: `n${n}`, address: `h:${n + 1}` })));
+    directory.setBrokers(Array.from({ length: 1000 }, (_, n) => ({ id: `n${n}`, address: `h:${n + 1}` })));
     expect(directory.size).toBe(ADDRESSES_MAX);
   });
 
@@ -57,7 +57,7 @@ describe('BrokerDirectory', () => {
       'b:1',
       'a:1',
     ]);
-    nowMs = FAILED_LAST_MS;
+    nowMs = FAILURE_PENALTY_MS;
     expect([directory.pick(), directory.pick('b:1')]).toEqual(['b:1', 'c:1']);
   });
 

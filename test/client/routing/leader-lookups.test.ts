@@ -1,7 +1,7 @@
 /** Many partitions lose their leader at once: a question for each would cost more than the elections (KIP-951). */
 
 import { describe, expect, it, vi } from 'vitest';
-import { LeaderLookUps, type NamedLeader } from '../../../src/client/routing/leader-lookups.js';
+import { LeaderLookups, type LeaderLookupResult } from '../../../src/client/routing/leader-lookups.js';
 import { MetadataCache } from '../../../src/client/routing/metadata-cache.js';
 
 const TOPIC = 'orders';
@@ -14,7 +14,7 @@ class Rig {
   readonly cache = new MetadataCache();
   readonly waiting: (() => void)[] = [];
   readonly one = vi.fn(
-    ({ partition }: { partition: number }): Promise<NamedLeader> =>
+    ({ partition }: { partition: number }): Promise<LeaderLookupResult> =>
       new Promise((resolve) => {
         const answer = (): void => {
           if (partition < this.elected) resolve({ leaderAddress: 'n2:1', term: 2 });
@@ -37,7 +37,7 @@ class Rig {
     });
   });
   onPause: () => void = () => undefined;
-  readonly lookUps = new LeaderLookUps({
+  readonly lookUps = new LeaderLookups({
     cache: this.cache,
     one: this.one,
     all: this.all,
@@ -47,7 +47,7 @@ class Rig {
     },
   });
 
-  lookUpAll(): Promise<NamedLeader[]> {
+  lookUpAll(): Promise<LeaderLookupResult[]> {
     const partitions = Array.from({ length: PARTITIONS }, (_, partition) => partition);
     return Promise.all(
       partitions.map((partition) => this.lookUps.lookUp({ topic: TOPIC, partition }, ADDRESS, 5_000)),

@@ -2,12 +2,12 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { LeaderWatch } from '../../../src/client/routing/leader-watch.js';
 import {
-  LONG_POLL_UNASKED_MAX_MS,
-  OWN_LAG_MAX_MS,
+  LONG_POLL_PROBE_DELAY_MAX_MS,
+  EVENT_LOOP_LAG_MAX_MS,
   PROBE_AFTER_MS,
-  PROBE_PAUSE_MAX_MS,
-  probePaceMs,
-  probePauseMs,
+  PROBE_INTERVAL_MAX_MS,
+  firstProbeDelayMs,
+  probeIntervalMs,
 } from '../../../src/client/routing/probe-policy.js';
 import { ORDERS } from '../harness.js';
 
@@ -33,7 +33,7 @@ describe('LeaderWatch', () => {
     expect(timers).toHaveBeenCalledTimes(1);
     vi.unstubAllGlobals();
     await vi.advanceTimersByTimeAsync(10 * PROBE_AFTER_MS);
-    expect([probe.mock.calls.length, watch.isResting]).toEqual([0, true]);
+    expect([probe.mock.calls.length, watch.isIdle]).toEqual([0, true]);
   });
 
   it('doubts an attempt exactly when it is overdue, though the timer ran for an earlier one', async () => {
@@ -63,7 +63,7 @@ describe('LeaderWatch', () => {
     const probe = vi.fn(() => Promise.resolve());
     const watch = new LeaderWatch(probe);
     const attempt = watch.begin(ASKED, 'write', 0);
-    expect(watch.isResting).toBe(false);
+    expect(watch.isIdle).toBe(false);
     await vi.advanceTimersByTimeAsync(1000);
     const inFirstSecond = probe.mock.calls.length;
     await vi.advanceTimersByTimeAsync(9000);
@@ -72,8 +72,8 @@ describe('LeaderWatch', () => {
     expect(inFirstSecond).toBeLessThanOrEqual(1000 / (PROBE_AFTER_MS / 2));
     expect(inTenSeconds - inFirstSecond).toBeLessThanOrEqual(9000 / 125);
     watch.end(attempt);
-    await vi.advanceTimersByTimeAsync(PROBE_PAUSE_MAX_MS);
-    expect([probe.mock.calls.length, watch.isResting]).toEqual([inTenSeconds, true]);
+    await vi.advanceTimersByTimeAsync(PROBE_INTERVAL_MAX_MS);
+    expect([probe.mock.calls.length, watch.isIdle]).toEqual([inTenSeconds, true]);
   });
 
   it('doubts nobody for a delay of its own process, unless that is how it always is', async () => {
@@ -81,10 +81,10 @@ describe('LeaderWatch', () => {
     const watch = new LeaderWatch(probe);
     const attempt = watch.begin(ASKED, 'write', 0);
     const lateBy = (ms: number) => vi.stubGlobal('performance', { now: () => attempt.dueMs + ms });
-    lateBy(OWN_LAG_MAX_MS + 1);
+    lateBy(EVENT_LOOP_LAG_MAX_MS + 1);
     await vi.advanceTimersToNextTimerAsync();
     expect(probe).toHaveBeenCalledTimes(0);
-    lateBy(10 * OWN_LAG_MAX_MS);
+    lateBy(10 * EVENT_LOOP_LAG_MAX_MS);
     await vi.advanceTimersToNextTimerAsync();
     expect(probe).toHaveBeenCalledTimes(1);
     vi.unstubAllGlobals();
@@ -110,21 +110,21 @@ describe('LeaderWatch', () => {
     watch.begin(ASKED, 'write', 0);
     watch.close();
     watch.begin(ASKED, 'write', 0);
-    expect(watch.isResting).toBe(true);
+    expect(watch.isIdle).toBe(true);
   });
 });
 
 describe('the pace of probes', () => {
   it('lets a long poll be silent, but not for ever', () => {
-    expect(probePaceMs(0)).toBe(PROBE_AFTER_MS);
-    expect(probePaceMs(500)).toBe(PROBE_AFTER_MS + 500);
-    expect(probePaceMs(30_000)).toBe(PROBE_AFTER_MS + LONG_POLL_UNASKED_MAX_MS);
+    expect(firstProbeDelayMs(0)).toBe(PROBE_AFTER_MS);
+    expect(firstProbeDelayMs(500)).toBe(PROBE_AFTER_MS + 500);
+    expect(firstProbeDelayMs(30_000)).toBe(PROBE_AFTER_MS + LONG_POLL_PROBE_DELAY_MAX_MS);
   });
 
   it('grows from half the pace with the silence, within its bound', () => {
-    expect(probePauseMs(100, 100)).toBe(50);
-    expect(probePauseMs(800, 100)).toBe(100);
-    expect(probePauseMs(60_000, 100)).toBe(PROBE_PAUSE_MAX_MS);
-    expect(probePauseMs(60_000, 1100)).toBe(1100);
+    expect(probeIntervalMs(100, 100)).toBe(50);
+    expect(probeIntervalMs(800, 100)).toBe(100);
+    expect(probeIntervalMs(60_000, 100)).toBe(PROBE_INTERVAL_MAX_MS);
+    expect(probeIntervalMs(60_000, 1100)).toBe(1100);
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { DescribeClusterResponse } from '../../../gen/bellwether/v1/admin_service.js';
 import { Lifetime } from '../../../src/client/base/lifetime.js';
-import { Standby, STANDBY_LOOK_MS } from '../../../src/client/routing/standby.js';
+import { Standby, STANDBY_CHECK_INTERVAL_MS } from '../../../src/client/routing/standby.js';
 import { leaderAt, ONE_RECORD, ORDERS, PRODUCED, startBroker, startClient } from '../harness.js';
 
 function rig(addresses: readonly string[], refusing = '') {
@@ -13,11 +13,11 @@ function rig(addresses: readonly string[], refusing = '') {
     greeted.push(address);
     return address === refusing ? Promise.reject(new Error('refused')) : Promise.resolve();
   };
-  const standby = new Standby(lifetime, { unconnected, greet });
+  const standby = new Standby(lifetime, { unconnected, warmUp: greet });
   let nowMs = 0;
   const writeUntilGreeted = (address: string, times: number) =>
     vi.waitFor(() => {
-      standby.writes((nowMs += STANDBY_LOOK_MS));
+      standby.onWrite((nowMs += STANDBY_CHECK_INTERVAL_MS));
       expect(greeted.filter((each) => each === address).length).toBeGreaterThanOrEqual(times);
     }, 5_000);
   return { standby, greeted, unconnected, writeUntilGreeted };
@@ -41,9 +41,9 @@ it('a client that goes on writing connects to a broker that leads nothing of its
 describe('Standby', () => {
   it('looks at the connections only when writes go on, and once in each pause', () => {
     const { standby, unconnected } = rig([]);
-    for (const nowMs of [0, STANDBY_LOOK_MS - 1]) standby.writes(nowMs);
+    for (const nowMs of [0, STANDBY_CHECK_INTERVAL_MS - 1]) standby.onWrite(nowMs);
     expect(unconnected).toHaveBeenCalledTimes(0);
-    for (const nowMs of [STANDBY_LOOK_MS, STANDBY_LOOK_MS + 1]) standby.writes(nowMs);
+    for (const nowMs of [STANDBY_CHECK_INTERVAL_MS, STANDBY_CHECK_INTERVAL_MS + 1]) standby.onWrite(nowMs);
     expect(unconnected).toHaveBeenCalledTimes(1);
   });
 

@@ -32,7 +32,7 @@ it('gives the same messages however their bytes are cut', () => {
           }
         }
         expect(read).toEqual(messages.map((each) => Buffer.from(each).toString('hex')));
-        expect(reader.heldBytes).toBe(0);
+        expect(reader.bufferedBytes).toBe(0);
       },
     ),
   );
@@ -52,7 +52,7 @@ it.each([7, 1_000, 262_144])(
       expect(reader.first?.equals(message)).toBe(true);
       reader.shift();
     }
-    expect(reader.heldBytes).toBe(0);
+    expect(reader.bufferedBytes).toBe(0);
   },
 );
 

@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { codecOf } from '../../../src/kafka/protocol/schema.js';
 import { WireReader, WireWriter } from '../../../src/kafka/protocol/wire.js';
-import { SERVED } from '../../../src/kafka/served.js';
+import { API_HANDLERS } from '../../../src/kafka/api-handlers.js';
 
 /** A primitive type, an array of one element type, or a struct. */
 type Layout = string | readonly [Layout] | Struct;
@@ -115,7 +115,7 @@ class ExampleEncoder {
 /** The tagged fields that we implement. All others are optional and are skipped. */
 const SUPPORTED_TAGS = ['current_leader', 'node_endpoints'];
 
-it.each([...SERVED.values()].map(({ api }) => api))(
+it.each([...API_HANDLERS.values()].map(({ api }) => api))(
   "API $key has Kafka's layout in every served version",
   (api) => {
     // Kafka 4 advertises Produce v0 to v2 for old librdkafka versions, but no longer defines their layout.

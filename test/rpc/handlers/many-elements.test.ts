@@ -7,7 +7,11 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { LogServiceService } from '../../../gen/bellwether/v1/log_service.js';
 import { MetadataServiceService } from '../../../gen/bellwether/v1/metadata_service.js';
 import { OffsetServiceService } from '../../../gen/bellwether/v1/offset_service.js';
-import { type Parts, REQUEST_FIELDS_MAX, REQUEST_PARTS } from '../../../src/rpc/bounded-request.js';
+import {
+  type NestedFields,
+  REQUEST_FIELDS_MAX,
+  REQUEST_NESTED_FIELDS,
+} from '../../../src/rpc/bounded-request.js';
 import { Wire, batchOf, failure, unary } from './wire.js';
 
 const MANY = 2_000_000;
@@ -78,7 +82,7 @@ interface MessageType {
 it('what is inside a request counts in each that has such fields', () => {
   const all = Object.values(loadFileDescriptorSetFromBuffer(readFileSync('gen/descriptors.binpb')));
   const types = all.flatMap(({ type }) => (type === undefined ? [] : [type as MessageType]));
-  const partsOf = ({ field, nestedType }: MessageType): Parts =>
+  const partsOf = ({ field, nestedType }: MessageType): NestedFields =>
     Object.fromEntries(
       field
         .filter(({ type }) => type === 'TYPE_MESSAGE')
@@ -92,7 +96,7 @@ it('what is inside a request counts in each that has such fields', () => {
     .filter(({ path }) => path.startsWith('/bellwether.v1.'))
     .map(({ path, requestType }) => [path, partsOf(requestType?.type as MessageType)] as const);
   expect(requests.length).toBeGreaterThan(20);
-  expect(REQUEST_PARTS).toEqual(
+  expect(REQUEST_NESTED_FIELDS).toEqual(
     Object.fromEntries(requests.filter(([, parts]) => Object.keys(parts).length > 0)),
   );
 });

@@ -161,7 +161,7 @@ describe('the peer listener', () => {
       const reasons = (await Promise.all(errors)).map(({ reason }) => reason);
       expect(reasons).toEqual(Array.from({ length: 7 }, () => 'CLUSTER_MISMATCH'));
       // Nothing of it has reached a group (I21).
-      expect(running[0]?.broker.group(CLUSTER_GROUP)?.raft.term).toBeLessThan(VOTE.term);
+      expect(running[0]?.broker.raftGroup(CLUSTER_GROUP)?.raft.term).toBeLessThan(VOTE.term);
     });
   });
 
@@ -242,7 +242,7 @@ describe('the peer listener', () => {
   });
 
   it('passes on who leads a group that it is asked to change but does not lead', async () => {
-    const follower = running.find(({ broker }) => broker.group(CLUSTER_GROUP)?.raft.role !== 'leader')!;
+    const follower = running.find(({ broker }) => broker.raftGroup(CLUSTER_GROUP)?.raft.role !== 'leader')!;
     const peerAddress = bound.find(({ id }) => id === follower.id)?.peerAddress ?? '';
     const other = BROKERS.find((id) => id !== follower.id) ?? '';
     const { state } = follower.broker.cluster;
@@ -304,7 +304,7 @@ describe('PeerStream', () => {
           stream.close();
           resolve(error);
         },
-        onRefused: (error) => {
+        onRejected: (error) => {
           stream.close();
           resolve(error);
         },

@@ -8,7 +8,7 @@ import type { InGroup } from '../../../src/broker/base/peer-port.js';
 import { LIMITS } from '../../../src/broker/base/limits.js';
 import { BellwetherError } from '../../../src/errors/bellwether-error.js';
 import type { Replication, ReplicationReply, SnapshotReply } from '../../../src/raft/messages.js';
-import { asGroupId, asLogIndex, asTerm } from '../../../src/raft/types.js';
+import { asRaftGroupId, asLogIndex, asTerm } from '../../../src/raft/types.js';
 import {
   replicationFromWire,
   replicationToWire,
@@ -27,7 +27,7 @@ const OF_SNAPSHOT = {
 
 function chunk(text: string): InGroup<Replication> {
   return {
-    group: asGroupId(12),
+    group: asRaftGroupId(12),
     message: {
       kind: 'installSnapshot',
       from: 'n1',
@@ -73,7 +73,7 @@ describe('chunks of snapshots', () => {
   });
 
   it('travel beside appends', () => {
-    const entries = { group: asGroupId(3), message: append({ term: 2, entries: [entry(1, 2)] }) };
+    const entries = { group: asRaftGroupId(3), message: append({ term: 2, entries: [entry(1, 2)] }) };
     const request = sent([chunk('a'), entries, chunk('b')]);
     expect([request.appends.length, request.snapshots.length]).toEqual([1, 2]);
     const kinds = replicationFromWire('n1', 'n2', request).map(({ message }) => message.kind);
@@ -104,13 +104,13 @@ describe('chunks of snapshots', () => {
 
 describe('answers to chunks', () => {
   const answer = (installed: boolean): InGroup<SnapshotReply> => ({
-    group: asGroupId(12),
+    group: asRaftGroupId(12),
     message: { kind: 'snapshotReply', from: 'n2', to: 'n1', ...OF_SNAPSHOT, receivedBytes: 105, installed },
   });
 
   it('arrive as they were sent, beside answers to appends', () => {
     const accepted: InGroup<ReplicationReply> = {
-      group: asGroupId(3),
+      group: asRaftGroupId(3),
       message: {
         kind: 'appendReply',
         from: 'n2',

@@ -50,8 +50,8 @@ beforeAll(async () => {
   } as Partial<PeerEvents> as PeerEvents;
   const service = new PeerService({
     events,
-    onDefect: () => undefined,
-    onHeard: () => undefined,
+    onInternalError: () => undefined,
+    onPeerContact: () => undefined,
     hosts: () => ['127.0.0.1'],
   });
   server.addService(RAFT_SERVICE, service.handlers);

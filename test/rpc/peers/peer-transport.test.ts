@@ -4,7 +4,7 @@ import { RaftServiceService, type RaftServiceServer } from '../../../gen/bellwet
 import type { InGroup, PeerEvents, PeerIdentity } from '../../../src/broker/base/peer-port.js';
 import { BellwetherError } from '../../../src/errors/bellwether-error.js';
 import type { VoteReply } from '../../../src/raft/messages.js';
-import { asGroupId } from '../../../src/raft/types.js';
+import { asRaftGroupId } from '../../../src/raft/types.js';
 import { APPEND_OPENING } from '../../../src/rpc/direct/frames.js';
 import { createGrpcServer, type GrpcServer } from '../../../src/rpc/grpc-server.js';
 import { PeerService } from '../../../src/rpc/peers/peer-service.js';
@@ -12,7 +12,7 @@ import { GrpcPeerTransport } from '../../../src/rpc/peers/peer-transport.js';
 import { serverOptions } from '../../../src/wire/channel-options.js';
 import { append, voteRequest } from '../../raft/make.js';
 
-const GROUP = asGroupId(1);
+const GROUP = asRaftGroupId(1);
 
 /** One end of the network between brokers, with a broker that only keeps what it is told. */
 class End implements PeerEvents {
@@ -35,8 +35,8 @@ class End implements PeerEvents {
     this.id = id;
     this.service = new PeerService({
       events: this,
-      onDefect: (error) => this.told.push(`defect ${String(error)}`),
-      onHeard: (peer) => this.transport.heard(peer),
+      onInternalError: (error) => this.told.push(`defect ${String(error)}`),
+      onPeerContact: (peer) => this.transport.reconnectNow(peer),
       hosts: () => [],
     });
   }
@@ -79,14 +79,15 @@ class End implements PeerEvents {
     if (incarnation === this.replaced) throw new BellwetherError('CLUSTER_MISMATCH', 'another disk');
   }
 
-  reaches = () => true;
+  isConnectedTo = () => true;
   dataStreamOpened = (peer: string) => void this.told.push(`data to ${peer}`);
   dataStreamClosed = (peer: string) => void this.told.push(`no data to ${peer}`);
   heartbeatStreamOpened = (peer: string) => void this.told.push(`beats to ${peer}`);
   heartbeatStreamClosed = (peer: string) => void this.told.push(`no beats to ${peer}`);
-  heartbeatStreamRenewing = () => undefined;
+  heartbeatStreamReconnecting = () => undefined;
   heartbeatConfirmed = () => undefined;
-  refusedByPeer = (peer: string, { message }: Error) => void this.told.push(`refused by ${peer}: ${message}`);
+  rejectedByPeer = (peer: string, { message }: Error) =>
+    void this.told.push(`refused by ${peer}: ${message}`);
   appendsReceived = (from: string, appends: readonly unknown[]) => {
     if (appends.length > 0) this.told.push(`append from ${from}`);
   };

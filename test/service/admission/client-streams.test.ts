@@ -3,9 +3,9 @@ import {
   type ClientStream,
   ClientStreams,
   OpenStreams,
-  UNANSWERED_BYTES_MAX,
+  IN_FLIGHT_BYTES_MAX,
 } from '../../../src/service/admission/client-streams.js';
-import { isStopping } from '../../../src/broker/base/errors.js';
+import { shuttingDown } from '../../../src/broker/base/errors.js';
 import type { BellwetherError } from '../../../src/errors/bellwether-error.js';
 import { ManualClock } from '../../broker/manual-clock.js';
 import { rejection } from '../../broker/outcomes.js';
@@ -39,7 +39,7 @@ describe('OpenStreams', () => {
     const [gone, open] = [new Stream(), new Stream()];
     streams.add(gone)();
     streams.add(open);
-    streams.stop(isStopping('n1'));
+    streams.stop(shuttingDown('n1'));
     expect([gone.ends, open.ends]).toEqual([[], ['stop SHUTTING_DOWN']]);
     expect(() => streams.add(new Stream())).toThrow('broker n1 is shutting down');
   });
@@ -48,11 +48,11 @@ describe('OpenStreams', () => {
 describe('ClientStreams', () => {
   it('counts bytes while they are held, and refuses what is too much, but not one alone', async () => {
     const streams = new ClientStreams(new ManualClock());
-    await streams.whileHeld(UNANSWERED_BYTES_MAX + 1, async () => {
-      const more = rejection(streams.whileHeld(1, () => Promise.resolve()));
+    await streams.withInFlightBytes(IN_FLIGHT_BYTES_MAX + 1, async () => {
+      const more = rejection(streams.withInFlightBytes(1, () => Promise.resolve()));
       expect((await more).reason).toBe('UNANSWERED_BYTES_EXCEEDED');
     });
-    await streams.whileHeld(1, () => Promise.resolve());
-    expect(streams.unansweredBytes).toBe(0);
+    await streams.withInFlightBytes(1, () => Promise.resolve());
+    expect(streams.inFlightBytes).toBe(0);
   });
 });

@@ -1,15 +1,15 @@
 /** Compressed batches are looked into in the order in which they came, one of a partition at a time. */
 import { describe, expect, it } from 'vitest';
 import { RecordChecks } from '../../../src/service/admission/record-checks.js';
-import type { GroupId } from '../../../src/raft/types.js';
+import type { RaftGroupId } from '../../../src/raft/types.js';
 import { encodeRecordBatch } from '../../../src/records/batch-encode.js';
 import { type AcceptedBatch, validateRecordBatch } from '../../../src/records/batch-validate.js';
 import { gzipBatch, recordsAt } from '../../records/compressed-batch.js';
 import { ManualClock } from '../../broker/manual-clock.js';
 import { rejection, settled } from '../../broker/outcomes.js';
 
-const ORDERS = 1 as GroupId;
-const BILLS = 2 as GroupId;
+const ORDERS = 1 as RaftGroupId;
+const BILLS = 2 as RaftGroupId;
 const DEADLINE_MS = 1_000;
 
 function accepted(batch: Uint8Array): AcceptedBatch {
@@ -30,7 +30,7 @@ function bench() {
       }),
   );
   const done: number[] = [];
-  const check = (group: GroupId, batch: Uint8Array): Promise<void> | undefined =>
+  const check = (group: RaftGroupId, batch: Uint8Array): Promise<void> | undefined =>
     checks
       .check(group, batch, accepted(batch), clock.monotonicMs() + DEADLINE_MS)
       ?.then((timeMs) => void done.push(timeMs));

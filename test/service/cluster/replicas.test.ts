@@ -120,7 +120,7 @@ it('DescribeReplication: the leader tells how far each member is, another broker
   const { group, replicas } = n1().assignment('t', 0);
   const leader = await cluster.elected('t');
   const others = replicas.filter((id) => id !== leader);
-  const { raft } = cluster.at(leader).broker.group(group) ?? {};
+  const { raft } = cluster.at(leader).broker.raftGroup(group) ?? {};
   await cluster.until(() =>
     [...(raft?.progress.values() ?? [])].every(({ match }) => match === raft?.lastIndex),
   );

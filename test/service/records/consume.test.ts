@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import type { ConsumeRequest, ConsumeSink } from '../../../src/service/records/consume.js';
 import { LIMITS } from '../../../src/broker/base/limits.js';
 import type { Fetched } from '../../../src/broker/partition/partition-host.js';
-import { isStopping } from '../../../src/broker/base/errors.js';
+import { shuttingDown } from '../../../src/broker/base/errors.js';
 import { readBatchHeader } from '../../../src/records/batch-header.js';
 import { MiniCluster } from '../../broker/mini-cluster.js';
 import { rejection, Watched } from '../../broker/outcomes.js';
@@ -137,7 +137,7 @@ describe('consume', () => {
     const { streams } = clientStateOf(cluster.at(leader).broker);
     const stream = streamFrom(leader, new Client());
     await cluster.run(10);
-    streams.stop(isStopping(leader));
+    streams.stop(shuttingDown(leader));
     await cluster.until(() => stream.now.state === 'rejected');
     const late = streamFrom(leader, new Client());
     await cluster.until(() => late.now.state === 'rejected');

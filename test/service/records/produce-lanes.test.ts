@@ -8,7 +8,7 @@ import type { Acks } from '../../../src/broker/partition/partition-host.js';
 import { BellwetherError } from '../../../src/errors/bellwether-error.js';
 import { encodeRecordBatch } from '../../../src/records/batch-encode.js';
 import { MiniCluster } from '../../broker/mini-cluster.js';
-import { UNANSWERED_BYTES_MAX } from '../../../src/service/admission/client-streams.js';
+import { IN_FLIGHT_BYTES_MAX } from '../../../src/service/admission/client-streams.js';
 import { clientStateOf } from '../tester.js';
 
 let cluster: MiniCluster;
@@ -33,7 +33,7 @@ class Client {
     const { acks = 'all', timeoutMs = 2_000, partition = 0, bytes = 1 } = options;
     const value = new Uint8Array(bytes);
     const batch = encodeRecordBatch([{ key: undefined, value, headers: [], timestampMs: 1 }]);
-    this.lanes.take({ id: this.#next, request: { topic: 'orders', partition, acks, batch }, timeoutMs });
+    this.lanes.enqueue({ id: this.#next, request: { topic: 'orders', partition, acks, batch }, timeoutMs });
     this.#next += 1;
   }
 
@@ -93,7 +93,7 @@ describe('ProduceLanes', () => {
   it('keeps the order of writes that wait for a hand-over to end', async () => {
     const { leader, client } = await led();
     const { broker } = cluster.at(leader);
-    const group = broker.group(cluster.group('orders'));
+    const group = broker.raftGroup(cluster.group('orders'));
     holdFollowers(leader, true);
     client.send();
     await cluster.run(5);
@@ -133,18 +133,18 @@ describe('ProduceLanes', () => {
     expect(client.lanes.isFull).toBe(true);
     holdFollowers(leader, false);
     await client.answered();
-    expect([client.lanes.isFull, client.lanes.unanswered]).toEqual([false, 0]);
+    expect([client.lanes.isFull, client.lanes.inFlight]).toEqual([false, 0]);
   });
 
   it('is refused what is more than the whole broker may hold, and counts it no longer than it waits', async () => {
     const { leader, client } = await led();
     const { streams } = clientStateOf(cluster.at(leader).broker);
-    await streams.whileHeld(UNANSWERED_BYTES_MAX, async () => {
+    await streams.withInFlightBytes(IN_FLIGHT_BYTES_MAX, async () => {
       client.send();
       expect(await client.answered()).toEqual(['UNANSWERED_BYTES_EXCEEDED']);
     });
     client.send();
     expect(await client.answered()).toEqual(['UNANSWERED_BYTES_EXCEEDED', 0]);
-    expect(streams.unansweredBytes).toBe(0);
+    expect(streams.inFlightBytes).toBe(0);
   });
 });

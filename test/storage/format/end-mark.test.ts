@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
 import type { BellwetherError } from '../../../src/errors/bellwether-error.js';
-import { asGroupId } from '../../../src/raft/types.js';
+import { asRaftGroupId } from '../../../src/raft/types.js';
 import { endMarkPath } from '../../../src/storage/format/end-mark.js';
 import type { JournalOptions } from '../../../src/storage/journal/journal-options.js';
-import { hasForgotten } from '../../../src/storage/fs/storage-errors.js';
+import { isJournalTailMissing } from '../../../src/storage/fs/storage-errors.js';
 import { FaultyDisk, settle } from '../faulty-file-system.js';
 import { contentOf } from '../folder-of-all-forms.js';
 import {
@@ -17,7 +17,7 @@ import {
   rejection,
 } from '../journal-harness.js';
 
-const GROUP = asGroupId(1);
+const GROUP = asRaftGroupId(1);
 const MARK = endMarkPath(DIRECTORY);
 const SMALL: Partial<JournalOptions> = { fileBytes: 6000, preallocateBytes: 1000 };
 
@@ -53,7 +53,7 @@ async function lastIndex(disk: FaultyDisk): Promise<number | undefined> {
 }
 
 async function expectForgotten(disk: FaultyDisk, file: string, text: string): Promise<void> {
-  expect(hasForgotten(await expectRefused(disk, file, text))).toBe(true);
+  expect(isJournalTailMissing(await expectRefused(disk, file, text))).toBe(true);
 }
 
 async function expectRefused(disk: FaultyDisk, file: string, text: string): Promise<BellwetherError> {

@@ -4,7 +4,7 @@ import { readdir } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { asGroupId } from '../../../src/raft/types.js';
+import { asRaftGroupId } from '../../../src/raft/types.js';
 import { readFully } from '../../../src/storage/fs/file-system.js';
 import { Journal } from '../../../src/storage/journal/journal.js';
 import { createNodeFileSystem } from '../../../src/storage/fs/node-file-system.js';
@@ -134,7 +134,7 @@ describe('the real file system', () => {
     let expected: string[] = [];
     for (let round = 0; round < 4; round++) {
       const { journal, groups } = await open();
-      const recovered = groups.get(asGroupId(1));
+      const recovered = groups.get(asRaftGroupId(1));
       expect(recovered === undefined ? [] : logText(recovered.log)).toEqual(expected);
       if (round > 0) expect(recovered?.hardState).toEqual(hardState(round, 'b1'));
       const writer = new GroupWriter(journal, 1, recovered);
@@ -146,7 +146,7 @@ describe('the real file system', () => {
       }
       await journal.close();
       const again = await open();
-      const log = again.groups.get(asGroupId(1))?.log;
+      const log = again.groups.get(asRaftGroupId(1))?.log;
       expected = log === undefined ? [] : logText(log);
       expect(expected).toHaveLength(10 * (round + 1));
       await again.journal.close();

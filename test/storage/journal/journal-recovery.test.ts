@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { asGroupId } from '../../../src/raft/types.js';
+import { asRaftGroupId } from '../../../src/raft/types.js';
 import { endMarkPath } from '../../../src/storage/format/end-mark.js';
 import { FILE_HEADER_BYTES } from '../../../src/storage/format/journal-file.js';
 import { FRAME_HEADER_BYTES, frameBytes } from '../../../src/storage/format/journal-frame.js';
@@ -16,7 +16,7 @@ import {
   rejection,
 } from '../journal-harness.js';
 
-const GROUP = asGroupId(1);
+const GROUP = asRaftGroupId(1);
 const STATE_BYTES = frameBytes(0);
 /** Entries of 100 bytes make the positions easy to compute. */
 const ENTRY_BYTES = frameBytes(100);
@@ -103,7 +103,7 @@ describe('a torn tail', () => {
     const second = await openJournal(disk, small);
     expect(second.groups.size).toBe(0);
     disk.holdSyncs = true;
-    new GroupWriter(second.journal, asGroupId(2)).state(1);
+    new GroupWriter(second.journal, asRaftGroupId(2)).state(1);
     await settle();
     // Of this write only the zeros behind its frame are kept.
     disk.crash((i) => i >= FRAME_HEADER_BYTES);
@@ -134,7 +134,7 @@ describe('a torn tail', () => {
     const reports = recordReports(journal);
     expect(groups.get(GROUP)?.log.lastIndex).toBe(1);
     // The next write begins a new file: this one is copied as it is.
-    journal.makeRoom();
+    journal.reclaimSpace();
     await settle();
     await journal.close();
     expect(reports.failed).toEqual([]);

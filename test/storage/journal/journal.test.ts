@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { BellwetherError } from '../../../src/errors/bellwether-error.js';
-import { asGroupId } from '../../../src/raft/types.js';
+import { asRaftGroupId } from '../../../src/raft/types.js';
 import { FaultyDisk, settle } from '../faulty-file-system.js';
 import {
   entry,
@@ -98,7 +98,7 @@ describe('durability reports', () => {
     const disk = new FaultyDisk();
     for (let index = 1; index <= 8; index++) {
       const { journal, groups } = await openJournal(disk, { fileBytes: 8192 });
-      const recovered = groups.get(asGroupId(1));
+      const recovered = groups.get(asRaftGroupId(1));
       expect(recovered?.log.lastIndex ?? 0).toBe(index - 1);
       const writer = new GroupWriter(journal, 1, recovered);
       if (recovered === undefined) writer.state(1);
@@ -150,7 +150,7 @@ describe('fail-stop', () => {
     await journal.close();
     disk.crash(() => false);
     const { groups } = await openJournal(disk);
-    expect(groups.get(asGroupId(1))?.log.lastIndex).toBe(0);
+    expect(groups.get(asRaftGroupId(1))?.log.lastIndex).toBe(0);
   });
 
   it('what recovery returns after a failed fsync is on disk, not only in the memory of the kernel', async () => {
@@ -163,11 +163,11 @@ describe('fail-stop', () => {
     await settle();
     disk.kill();
     const first = await openJournal(disk);
-    const seen = first.groups.get(asGroupId(1));
+    const seen = first.groups.get(asRaftGroupId(1));
     expect(seen === undefined ? undefined : logText(seen.log)).toEqual(['1/1/1:e1']);
     disk.crash(() => false);
     const second = await openJournal(disk);
-    expect(second.groups.get(asGroupId(1))?.log.lastIndex).toBe(1);
+    expect(second.groups.get(asRaftGroupId(1))?.log.lastIndex).toBe(1);
   });
 
   it('close writes what was submitted before', async () => {
@@ -177,7 +177,7 @@ describe('fail-stop', () => {
     expect(reports.durable).toEqual([1]);
     disk.crash(() => false);
     const { groups } = await openJournal(disk);
-    expect(groups.get(asGroupId(1))?.hardState).toEqual(hardState(3, 'b2'));
+    expect(groups.get(asRaftGroupId(1))?.hardState).toEqual(hardState(3, 'b2'));
   });
 });
 
@@ -217,7 +217,7 @@ describe('rules of submission', () => {
     await settle();
     disk.crash(() => false);
     const { groups } = await openJournal(disk);
-    expect(groups.get(asGroupId(1))?.hardState.commit).toBe(1);
+    expect(groups.get(asRaftGroupId(1))?.hardState.commit).toBe(1);
   });
 
   it('entries that are not in the log first, or differ from it, are refused', async () => {
@@ -267,7 +267,7 @@ describe('files', () => {
     expect(disk.paths().length).toBeGreaterThan(4);
     disk.crash(() => false);
     const { groups } = await openJournal(disk, { cacheBytes: 0 });
-    const recovered = groups.get(asGroupId(7));
+    const recovered = groups.get(asRaftGroupId(7));
     expect(recovered?.hardState).toEqual(hardState(2, 'b1'));
     expect(recovered === undefined ? [] : logText(recovered.log)).toEqual(expected);
   });
@@ -295,7 +295,7 @@ describe('files', () => {
     await settle();
     disk.crash(() => false);
     const { groups } = await openJournal(disk);
-    const recovered = groups.get(asGroupId(1));
+    const recovered = groups.get(asRaftGroupId(1));
     expect(recovered === undefined ? [] : logText(recovered.log)).toEqual(['1/1/1:e1', '2/2/1:new']);
   });
 

@@ -1,12 +1,12 @@
 /** Damage in the segments of one group, of which another replica has the entries. */
 import { describe, expect, it } from 'vitest';
 
-import { asGroupId, asLogIndex, type Entry } from '../../../src/raft/types.js';
+import { asRaftGroupId, asLogIndex, type Entry } from '../../../src/raft/types.js';
 import type { GroupLog } from '../../../src/storage/raft-log/group-log.js';
 import type { JournalOptions } from '../../../src/storage/journal/journal-options.js';
 import { FaultyDisk, settle } from '../faulty-file-system.js';
 import { entry, GroupWriter, logText, openJournal, rejection } from '../journal-harness.js';
-import { DamagedSegmentError } from '../../../src/storage/format/damaged-segment-error.js';
+import { CorruptSegmentError } from '../../../src/storage/format/corrupt-segment-error.js';
 
 const SMALL: Partial<JournalOptions> = {
   fileBytes: 20_000,
@@ -15,7 +15,7 @@ const SMALL: Partial<JournalOptions> = {
   cacheBytes: 0,
   checkpointFiles: 1,
 };
-const ONE = asGroupId(1);
+const ONE = asRaftGroupId(1);
 const LAST = 40;
 const ENTRIES = Array.from({ length: LAST }, (_, i) =>
   entry(i + 1, 1, `${i + 1} ${'x'.repeat(40 * (i % 30))}`),
@@ -57,13 +57,13 @@ async function opened(
     onFailed: (error) => {
       throw error;
     },
-    async mend(group, { segment, place }) {
+    async repairSegment(group, { segment, place }) {
       expect(group).toBe(ONE);
       const fetch = (from: number): Promise<readonly Entry[]> => {
         asked.push(from);
         return Promise.resolve(others.slice(from - 1, from + 2));
       };
-      if (place === undefined) await log.repair?.samples(segment, segment.first);
+      if (place === undefined) await log.repair?.indexEntries(segment, segment.first);
       else await log.repair?.entries(segment, place, fetch);
     },
   });
@@ -124,7 +124,7 @@ describe('a damaged segment', () => {
     const disk = await written(true);
     const others = async (): Promise<string[]> => {
       const { groups } = await openJournal(disk, SMALL);
-      return logText(groups.get(asGroupId(2))!.log);
+      return logText(groups.get(asRaftGroupId(2))!.log);
     };
     const before = await others();
     expect(before).toHaveLength(13);
@@ -177,7 +177,7 @@ describe('a damaged segment', () => {
     disk.flipBit(path, 50);
     const log = await opened(disk, [], []);
     const error = await rejection(readAll(log));
-    expect(error).toBeInstanceOf(DamagedSegmentError);
+    expect(error).toBeInstanceOf(CorruptSegmentError);
     expect(error).toMatchObject({ reason: 'STORAGE_CORRUPT', metadata: { file: path } });
     // The journal goes on: what is behind the segment is read as before.
     expect(await log.readEntries(asLogIndex(LAST), asLogIndex(LAST + 1), 5_000)).toHaveLength(1);
@@ -192,7 +192,7 @@ describe('a damaged segment', () => {
     disk.overwrite(path, bytes);
     const log = await opened(disk, [], ENTRIES.slice(0, 1));
     expect(await log.readEntries(asLogIndex(1), asLogIndex(2), 5_000)).toHaveLength(1);
-    await expect(readAll(log)).rejects.toBeInstanceOf(DamagedSegmentError);
+    await expect(readAll(log)).rejects.toBeInstanceOf(CorruptSegmentError);
   });
 
   it('is mended after a read that cannot wait', async () => {

@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 
-import { asGroupId, asLogIndex } from '../../../src/raft/types.js';
+import { asRaftGroupId, asLogIndex } from '../../../src/raft/types.js';
 import type { JournalListener, JournalOptions } from '../../../src/storage/journal/journal-options.js';
 import {
   decodeFrameHeader,
@@ -69,9 +69,9 @@ async function work(disk: FaultyDisk, acknowledged: string[][], keepsFiles = fal
   await settle();
   one.install(snapshotOf(6, 1, 'state', 'n1'));
   await settle();
-  journal.tight(1);
+  journal.reportFreeSpace(1);
   await rest();
-  journal.tight(undefined);
+  journal.reportFreeSpace(undefined);
   for (let index = 13; index <= 30; index++) {
     two.append(entry(index, 1, `b${String(index)}${PAYLOAD}`));
     await settle();
@@ -101,7 +101,7 @@ async function dyingAt(calls: number, keepsFiles: boolean): Promise<boolean> {
   disk.crash(() => keep);
   const { groups } = await openJournal(disk, SMALL);
   const found = [1, 2].map((id) => {
-    const log = groups.get(asGroupId(id))?.log;
+    const log = groups.get(asRaftGroupId(id))?.log;
     return log === undefined ? '' : logText(log).join();
   });
   for (const [i, text] of (acknowledged.at(-1) ?? []).entries()) {
@@ -135,9 +135,11 @@ describe('a checkpoint', () => {
     expect(segmentFiles(disk, 2).some(isKept)).toBe(keepsFiles);
     disk.crash(() => false);
     const { groups } = await openJournal(disk, SMALL);
-    expect([1, 2].map((id) => logText(groups.get(asGroupId(id))!.log).join())).toEqual(acknowledged.at(-1));
-    expect(groups.get(asGroupId(1))?.hardState).toMatchObject({ term: 2, votedFor: 'n2' });
-    expect(groups.get(asGroupId(1))?.log.firstIndex).toBe(7);
+    expect([1, 2].map((id) => logText(groups.get(asRaftGroupId(id))!.log).join())).toEqual(
+      acknowledged.at(-1),
+    );
+    expect(groups.get(asRaftGroupId(1))?.hardState).toMatchObject({ term: 2, votedFor: 'n2' });
+    expect(groups.get(asRaftGroupId(1))?.log.firstIndex).toBe(7);
   });
 
   it('removes the folder of a dropped group, and segments that a snapshot stands for', async () => {
@@ -213,7 +215,7 @@ describe('a checkpoint', () => {
       await settle();
     }
     // Those that are kept to be written over are not wanted now.
-    journal.tight(1);
+    journal.reportFreeSpace(1);
     await rest();
     expect(failed).toEqual([]);
     expect(journalFiles(disk).length).toBeLessThanOrEqual(2);
@@ -240,20 +242,20 @@ describe('segments that were emptied before a checkpoint', () => {
       disk.fullPrefix = `${DIRECTORY}/checkpoint`;
       before.install(snapshotOf(snapshotIndex, 1, 'state', 'n1'));
       await settle();
-      journal.tight(1);
+      journal.reportFreeSpace(1);
       await rest();
       expect(segmentFiles(disk, 1).some((path) => disk.bytes(path).length === 0)).toBe(snapshotIndex >= 18);
       disk.crash(() => true);
       disk.fullPrefix = undefined;
       const again = await openJournal(disk, options);
       again.journal.listen(IGNORE_REPORTS);
-      const after = new GroupWriter(again.journal, 1, again.groups.get(asGroupId(1)));
+      const after = new GroupWriter(again.journal, 1, again.groups.get(asRaftGroupId(1)));
       for (let index = 21; index <= 60; index++) {
         after.append(entry(index, 1, `${String(index)}${PAYLOAD}`));
         await settle();
       }
       await rest();
-      const found = (await openJournal(disk, options)).groups.get(asGroupId(1))!.log;
+      const found = (await openJournal(disk, options)).groups.get(asRaftGroupId(1))!.log;
       const kept = Array.from({ length: 60 - snapshotIndex }, (_, i) => {
         const index = snapshotIndex + 1 + i;
         return `${String(index)}/1/1:${String(index)}${PAYLOAD}`;
@@ -300,7 +302,7 @@ describe('damage (B3)', () => {
     for (const path of segmentFiles(disk, 2).slice(0, 2)) {
       disk.flipBit(path, 10);
       const { journal, groups } = await openJournal(disk, SMALL);
-      const log = groups.get(asGroupId(2))!.log;
+      const log = groups.get(asRaftGroupId(2))!.log;
       expect(() => logText(log)).toThrow(path);
       const error = await rejection(log.readEntries(asLogIndex(1), asLogIndex(30), 1_000_000));
       expect(error).toMatchObject({ reason: 'STORAGE_CORRUPT', metadata: { file: path } });
@@ -313,12 +315,12 @@ describe('damage (B3)', () => {
     const disk = await written();
     const [path = ''] = segmentFiles(disk, 2).filter((each) => each.endsWith('.log'));
     const bytes = Buffer.from(disk.bytes(path));
-    const seed = segmentSeed(asGroupId(2), INCARNATION);
+    const seed = segmentSeed(asRaftGroupId(2), INCARNATION);
     const header = emptyFrameHeader();
     expect(decodeFrameHeader(bytes, 0, header, seed)).toBe(true);
     encodeFrameHeader(bytes, 0, { ...header, type: 9 }, seed);
     disk.overwrite(path, bytes);
-    const log = (await openJournal(disk, SMALL)).groups.get(asGroupId(2))!.log;
+    const log = (await openJournal(disk, SMALL)).groups.get(asRaftGroupId(2))!.log;
     expect(await rejection(log.readEntries(asLogIndex(1), asLogIndex(30), 1_000_000))).toMatchObject({
       reason: 'DATA_DIRECTORY_UNUSABLE',
       metadata: { file: path, found: 'a journal frame: type 9' },

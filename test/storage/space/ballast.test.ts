@@ -16,7 +16,7 @@ describe('the ballast', () => {
   it('gives back what a write needs and a little more, and grows again', async () => {
     const { disk, ballast } = await grownBallast();
     expect(ballast.missingBytes).toBe(0);
-    expect(await ballast.giveBack(MIB)).toBe(true);
+    expect(await ballast.release(MIB)).toBe(true);
     expect(ballast.bytes).toBe(14 * MIB);
     expect(disk.bytes('ballast').length).toBe(14 * MIB);
     await ballast.grow();
@@ -27,14 +27,14 @@ describe('the ballast', () => {
   it('has nothing to give where even cutting it short finds no room, and stops nobody', async () => {
     const { disk, ballast } = await grownBallast();
     disk.failNextWrite('ENOSPC');
-    expect(await ballast.giveBack(MIB)).toBe(false);
+    expect(await ballast.release(MIB)).toBe(false);
     expect(ballast.bytes).toBe(16 * MIB);
-    expect(await ballast.giveBack(MIB)).toBe(true);
+    expect(await ballast.release(MIB)).toBe(true);
   });
 
   it('tells of a disk that fails', async () => {
     const { disk, ballast } = await grownBallast();
     disk.failNextWrite('EIO');
-    await expect(ballast.giveBack(MIB)).rejects.toMatchObject({ reason: 'STORAGE_FAILED' });
+    await expect(ballast.release(MIB)).rejects.toMatchObject({ reason: 'STORAGE_FAILED' });
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { asGroupId } from '../../../src/raft/types.js';
+import { asRaftGroupId } from '../../../src/raft/types.js';
 import { FILE_HEADER_BYTES, type JournalFile } from '../../../src/storage/format/journal-file.js';
 import type { JournalOptions } from '../../../src/storage/journal/journal-options.js';
 import { SpareFiles } from '../../../src/storage/space/spare-files.js';
@@ -16,7 +16,7 @@ import {
   rejection,
 } from '../journal-harness.js';
 
-const GROUP = asGroupId(1);
+const GROUP = asRaftGroupId(1);
 /** With more than one page behind the header: a write fills the last page that it touches. */
 const FILE_BYTES = 12_000;
 const SMALL: Partial<JournalOptions> = {
@@ -144,10 +144,10 @@ describe('journal files that a checkpoint stands for', () => {
     const disk = new FaultyDisk();
     const { journal, writer, reports } = await recycledJournal(disk);
     const before = journalFiles(disk).length;
-    journal.tight(100_000_000);
+    journal.reportFreeSpace(100_000_000);
     await rest();
     expect(journalFiles(disk).length).toBeLessThan(before);
-    journal.tight(undefined);
+    journal.reportFreeSpace(undefined);
     await appendEach(writer, 45, 90);
     await rest();
     const again = journalFiles(disk).length;

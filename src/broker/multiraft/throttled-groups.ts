@@ -1,0 +1,111 @@
+/**
+ * Throttles work on many Raft groups, for example at startup or when a topic with thousands of partitions is
+ * created. The next groups are processed when the previous ones have elected leaders or timed out. Thousands of
+ * simultaneous elections would stall all brokers for so long that most elections would be repeated and other
+ * requests would be delayed.
+ */
+
+import type { RaftGroupId } from '../../raft/types.js';
+import type { Clock } from '../base/clock.js';
+import { LIMITS } from '../base/limits.js';
+import type { Workload } from '../base/workload.js';
+
+/** Maximum time for which a Raft group without a leader counts toward `unsettledMax`. */
+export const SETTLE_MS_MAX = 400;
+
+export interface ThrottleConfig {
+  /** Number of Raft groups that are processed immediately when they are added. */
+  readonly burstMax: number;
+  /**
+   * Maximum number of processed Raft groups that are still waiting for a leader. At this limit, processing pauses.
+   */
+  readonly unsettledMax: number;
+  /** Interval between processing rounds. */
+  readonly intervalMs: number;
+  /** Maximum time to spend processing Raft groups in one round. */
+  readonly timeSliceMs: number;
+  /**
+   * Whether the rate is low enough to leave time for other work, so that the ready loop need not switch to larger
+   * batches.
+   */
+  readonly isBackground?: boolean;
+}
+
+export interface ThrottledGroupsContext {
+  readonly clock: Clock;
+  /** Throttle settings. Defaults to `LIMITS.groupsThrottle`, the highest rate that brokers can sustain. */
+  readonly throttle?: ThrottleConfig;
+  /** Processes one Raft group. */
+  processGroup(group: RaftGroupId): void;
+  /** Returns false while a processed Raft group is still waiting for a leader. */
+  isSettled(group: RaftGroupId): boolean;
+  readonly workload: Workload;
+}
+
+export class ThrottledGroups {
+  readonly #context: ThrottledGroupsContext;
+  readonly #throttle: ThrottleConfig;
+  readonly #waiting = new Set<RaftGroupId>();
+  /**
+   * Processed Raft groups that are waiting for a leader, with the time at which each stops counting toward the
+   * limit.
+   */
+  readonly #unsettled = new Map<RaftGroupId, number>();
+  #isScheduled = false;
+
+  constructor(context: ThrottledGroupsContext) {
+    this.#context = context;
+    this.#throttle = context.throttle ?? LIMITS.groupsThrottle;
+  }
+
+  /** Returns whether the Raft group is still queued. */
+  has(group: RaftGroupId): boolean {
+    return this.#waiting.has(group);
+  }
+
+  /**
+   * Queues Raft groups. The first `burstMax` are processed immediately, ahead of groups that are already queued.
+   */
+  add(groups: readonly RaftGroupId[]): void {
+    const { burstMax } = this.#throttle;
+    for (const group of groups.slice(burstMax)) this.#waiting.add(group);
+    for (const group of groups.slice(0, burstMax)) this.#process(group);
+    this.#schedule();
+  }
+
+  /** Processes a Raft group immediately if it is queued, because a request needs it. */
+  expedite(group: RaftGroupId): void {
+    if (this.#waiting.has(group)) this.#process(group);
+  }
+
+  #process(group: RaftGroupId): void {
+    this.#waiting.delete(group);
+    this.#context.processGroup(group);
+    if (this.#waiting.size > 0) this.#unsettled.set(group, this.#context.clock.monotonicMs() + SETTLE_MS_MAX);
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#waiting.size === 0) return;
+    this.#isScheduled = true;
+    this.#context.clock.schedule(this.#throttle.intervalMs, () => {
+      this.#isScheduled = false;
+      this.#runRound();
+      this.#schedule();
+    });
+  }
+
+  #runRound(): void {
+    if (this.#throttle.isBackground === true) this.#context.workload.markBusy();
+    else this.#context.workload.markHeavy();
+    const nowMs = this.#context.clock.monotonicMs();
+    for (const [group, untilMs] of this.#unsettled) {
+      if (untilMs <= nowMs || this.#context.isSettled(group)) this.#unsettled.delete(group);
+    }
+    for (const group of this.#waiting) {
+      if (this.#unsettled.size >= this.#throttle.unsettledMax) break;
+      if (this.#context.clock.monotonicMs() - nowMs > this.#throttle.timeSliceMs) break;
+      this.#process(group);
+    }
+    if (this.#waiting.size === 0) this.#unsettled.clear();
+  }
+}

@@ -1,0 +1,25 @@
+/** Thrown by `health` if at least one broker is not serving, so that the command exits with code 1. */
+
+export class UnhealthyError extends Error {
+  constructor(brokers: readonly string[], all: number) {
+    super(
+      all === 0
+        ? 'the broker that responded has no cluster metadata yet'
+        : `${brokers.length} of ${all} brokers not serving: ${brokers.join(', ')}`,
+    );
+    this.name = 'UnhealthyError';
+  }
+}
+
+/** Thrown by a command that has already reported its failure. Sets exit code 1 without printing another message. */
+export class AlreadyReportedError extends Error {}
+
+/** Thrown by `verify` if it found anomalies or could not read a log back, so that the command exits with code 1. */
+export class AnomalyError extends Error {
+  constructor(anomalies: number, unreadable: readonly string[]) {
+    const broken = anomalies === 0 ? [] : [`${anomalies} anomalies`];
+    const unread = unreadable.length === 0 ? [] : [`could not be read to the end: ${unreadable.join(', ')}`];
+    super([...broken, ...unread].join('; '));
+    this.name = 'AnomalyError';
+  }
+}

@@ -1,0 +1,215 @@
+/** Public SDK types for the consumer. */
+import type { PartitionRef } from './base.js';
+import type { ConsumedRecord, ReadableRecord } from './records.js';
+
+/**
+ * Position at which a consumer starts reading a partition.
+ * - A number: that offset, inclusive.
+ * - `earliest`: the log start offset.
+ * - `latest`: the end of the log, so that the consumer reads only records produced after it starts.
+ * - `{ timestampMs }`: the first record with a timestamp greater than or equal to this value.
+ * - `committed`: the group's committed offset, or the consumer's `fallback` position if there is none.
+ */
+export type StartPosition = number | 'earliest' | 'latest' | 'committed' | { readonly timestampMs: number };
+
+/** A manually assigned partition and its start position. */
+export interface ConsumedPartition extends PartitionRef {
+  /** Start position. Defaults to 'committed' if the consumer has a group, and to 'earliest' otherwise. */
+  readonly from?: StartPosition;
+}
+
+/** Options for `client.consumer` with manual partition assignment. */
+export interface ConsumerOptions {
+  /** Partitions to read, from 1 to 1000, without duplicates. */
+  readonly partitions: readonly ConsumedPartition[];
+  /** Consumer group under which offsets are committed. Without a group, `commit()` is rejected. */
+  readonly group?: string;
+  /**
+   * Start position for a partition that has no committed offset (Kafka: `auto.offset.reset`). Defaults to
+   * 'earliest'.
+   */
+  readonly fallback?: 'earliest' | 'latest';
+  /**
+   * Group generation of this consumer, used for fencing. After a later generation has committed, this consumer's
+   * commits fail with FENCED_GENERATION, so a replaced consumer cannot rewind the offsets.
+   * - A number from 0 to 2^31 - 1: a generation that the application tracks itself.
+   * - `claim`: when the first iteration starts, the consumer takes over its partitions at their committed offsets
+   *   with the next generation, which fences the previous consumer. Records that the previous consumer processed
+   *   but did not commit are read again.
+   *
+   * By default, commits carry no generation. A partition rejects such commits once it has stored a generation for
+   * the group.
+   */
+  readonly generation?: number | 'claim';
+  /**
+   * Interval at which the offsets of processed records are committed automatically, in milliseconds, from 10 ms to
+   * 1 hour. By default, auto-commit is disabled and only `commit()` commits offsets.
+   */
+  readonly autoCommitIntervalMs?: number;
+  /**
+   * Maximum number of bytes to prefetch across all partitions, from 64 KiB to 1 GiB. Defaults to 8 MiB. The limit
+   * is soft, so that a larger batch can still be read. In addition, gRPC buffers up to 16 responses of `maxBytes`
+   * for each partition.
+   */
+  readonly prefetchBytes?: number;
+  /**
+   * Maximum size of one broker response in bytes, from 1 to 2097152. Defaults to 262144. A single batch that
+   * exceeds the limit is still returned.
+   */
+  readonly maxBytes?: number;
+  /**
+   * Whether to stop when every partition has been read up to the high watermark that it had at the start of the
+   * iteration. Defaults to false.
+   */
+  readonly untilEnd?: boolean;
+  /** Signal that stops the iteration without an error. No more records are delivered after it is aborted. */
+  readonly signal?: AbortSignal;
+  /**
+   * Maximum time that a partition can be without a leader before the iteration fails, in milliseconds. Defaults to
+   * 60000.
+   */
+  readonly timeoutMs?: number;
+}
+
+/**
+ * Options for `client.consumer` with a topic subscription. The group assigns partitions to its members and
+ * rebalances when members join or leave. Offsets are committed before a partition is revoked, so a rebalance
+ * redelivers records only if a member has failed.
+ */
+export interface GroupConsumerOptions extends Pick<
+  ConsumerOptions,
+  'fallback' | 'prefetchBytes' | 'maxBytes' | 'signal' | 'timeoutMs'
+> {
+  /**
+   * Topics to subscribe to, from 1 to 1000. A RegExp subscribes to all matching topics, including topics that are
+   * created later. It never matches internal topics, whose names start with two underscores.
+   */
+  readonly topics: readonly (string | RegExp)[];
+  /** Name of the consumer group. SDK consumers and Kafka clients cannot be members of the same group. */
+  readonly group: string;
+  /**
+   * Interval at which the offsets of processed records are committed automatically, in milliseconds, from 10 ms to
+   * 1 hour. Defaults to 1000.
+   */
+  readonly autoCommitIntervalMs?: number;
+  /** Callback that receives the member's new assignment, before any record from those partitions is delivered. */
+  readonly onAssigned?: (partitions: readonly PartitionRef[]) => void;
+  /** Callback that receives the revoked partitions, after the offsets of processed records have been committed. */
+  readonly onRevoked?: (partitions: readonly PartitionRef[]) => void;
+}
+
+/** A batch of records fetched from one partition. */
+export interface ConsumedBatch extends PartitionRef {
+  /** Offset of the first record in the batch. */
+  readonly baseOffset: number;
+  /** Offset at which to continue reading after this batch. */
+  readonly nextOffset: number;
+  /** Number of offsets that the batch spans. A batch in a compacted topic can contain fewer records. */
+  readonly recordCount: number;
+  /** High watermark of the partition when the broker sent the batch. */
+  readonly highWatermark: number;
+  /** Log start offset of the partition when the broker sent the batch. */
+  readonly logStartOffset: number;
+  /**
+   * Decodes and returns the records of the batch. Keys and values are views of the batch's buffer. Copy any that
+   * you retain, or the whole batch stays in memory.
+   *
+   * @throws BellwetherError CORRUPT_RECORD_BATCH if the batch cannot be decoded, or UNSUPPORTED_RECORD_BATCH if its
+   * compression codec is unknown. The error metadata contains `topic`, `partition`, `offset` and `next_offset`. To
+   * skip the batch, `seek` to `next_offset`.
+   */
+  records(): readonly ReadableRecord[];
+}
+
+/** A consumed record together with its topic and partition. */
+export interface PartitionRecord extends ConsumedRecord, PartitionRef {}
+
+/** Handler for `eachMessage`, called once per record. If it returns a promise, the consumer awaits it. */
+export type MessageHandler = (record: PartitionRecord & ReadableRecord) => unknown;
+
+/** Handler for `eachBatch`, called once per batch. If it returns a promise, the consumer awaits it. */
+export type BatchHandler = (batch: ConsumedBatch) => unknown;
+
+/** Options for `eachMessage` and `eachBatch`. */
+export interface HandlerOptions {
+  /**
+   * Number of partitions to process concurrently, from 1 to 1000. Defaults to 1. Records within a partition are
+   * always processed in order.
+   */
+  readonly partitionsConsumedConcurrently?: number;
+}
+
+/**
+ * Reads records from partitions. Failovers are transparent: the consumer resumes at the next offset, without
+ * duplicates or gaps. Only one iteration can be active at a time. A new iteration resumes each partition at the
+ * position where the previous one stopped.
+ *
+ * `commit()` commits every delivered record, including the current record or batch, so call it after processing.
+ * Auto-commit treats a record as processed only when the next one is requested. If the consumer crashes, the record
+ * that it was processing is therefore read again.
+ *
+ * An iteration can throw these errors:
+ *
+ * @throws BellwetherError OFFSET_OUT_OF_RANGE if the next records have been deleted. To continue, `seek` to the
+ * `log_start_offset` in the error metadata and iterate again.
+ * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION if the topic has been deleted.
+ * @throws BellwetherError NO_LEADER, CONNECTION_FAILED or a similar reason if a partition has had no reachable
+ * leader for `timeoutMs`.
+ * @throws BellwetherError FENCED_GENERATION if auto-commit fails because another consumer has taken over the group.
+ * Stop this consumer.
+ */
+export interface Consumer {
+  /**
+   * Iterates over record batches, which is faster than iterating over records. Exiting the loop cancels the fetch
+   * streams.
+   */
+  batches(): AsyncIterableIterator<ConsumedBatch, void, undefined>;
+  /** Iterates over individual records. Exiting the loop cancels the fetch streams. */
+  records(): AsyncIterableIterator<PartitionRecord & ReadableRecord, void, undefined>;
+  /** Iterates over individual records. Equivalent to `records()`. */
+  [Symbol.asyncIterator](): AsyncIterator<PartitionRecord & ReadableRecord, void, undefined>;
+  /**
+   * Calls `handler` for every record. Resolves after the consumer is closed, is aborted or reaches the end of the
+   * log with `untilEnd`, and all running handlers have finished.
+   *
+   * If the handler throws, the consumer stops delivering records, waits for the other running handlers, commits the
+   * processed records if auto-commit is enabled, and rejects with the handler's error. The failed record is
+   * delivered again when consumption resumes. `commit()` does not include a record until its handler has finished.
+   */
+  eachMessage(handler: MessageHandler, options?: HandlerOptions): Promise<void>;
+  /**
+   * Calls `handler` for every batch, with the same completion and error behavior as `eachMessage`. A batch counts
+   * as processed only after the handler has finished.
+   */
+  eachBatch(handler: BatchHandler, options?: HandlerOptions): Promise<void>;
+  /**
+   * Closes the consumer permanently. Resolves after the current record has been processed, auto-commit (if enabled)
+   * has committed it, and a subscribed consumer has left its group. Do not await this method inside a handler or
+   * the body of the loop, because that deadlocks.
+   */
+  close(): Promise<void>;
+  /** Suspends delivery from the given partitions, starting with the next record, until `resume` is called. */
+  pause(partitions: readonly PartitionRef[]): void;
+  /** Resumes delivery from partitions that were paused with `pause`. */
+  resume(partitions: readonly PartitionRef[]): void;
+  /** Sets the offset of the next record to deliver from a partition. */
+  seek(partition: PartitionRef, offset: number): void;
+  /** Returns the offset of the next record to deliver from a partition, or undefined if it is not known yet. */
+  position(partition: PartitionRef): number | undefined;
+  /**
+   * Returns the partition's high watermark, as of the last broker response, minus the consumer's position. Returns
+   * undefined if either is not known yet.
+   */
+  lag(partition: PartitionRef): number | undefined;
+  /** Group generation of this consumer. Undefined if it uses no generation, or has not yet claimed its group. */
+  readonly generation: number | undefined;
+  /**
+   * Commits offsets for the consumer group. By default, commits the position after the last delivered record of
+   * each partition. Each entry in `offsets` must contain the offset of the next record to read.
+   *
+   * @throws BellwetherError INVALID_REQUEST if the consumer has no group, or uses `generation: 'claim'` and has not
+   * claimed the group yet.
+   * @throws BellwetherError FENCED_GENERATION if another consumer has taken over the group. Stop this consumer.
+   */
+  commit(offsets?: readonly (PartitionRef & { readonly offset: number })[]): Promise<void>;
+}

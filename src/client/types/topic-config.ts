@@ -1,0 +1,74 @@
+/** Public SDK types for topic configs. */
+import type { TopicInfo } from './base.js';
+
+/** Names of all topic configs, in the order in which brokers describe them. */
+export const TOPIC_CONFIG_NAMES = [
+  'retention_bytes',
+  'retention_ms',
+  'segment_bytes',
+  'max_message_bytes',
+  'min_insync_replicas',
+  'offsets_retention_ms',
+  'cleanup_policy',
+  'delete_retention_ms',
+  'min_cleanable_dirty_percent',
+  'min_compaction_lag_ms',
+  'message_timestamp_type',
+] as const;
+
+/**
+ * Name of a topic config. Names follow Kafka's, with underscores in place of dots.
+ * - `retention_bytes`: size limit of a partition. The oldest records are deleted as long as at least this many
+ *   bytes remain. Defaults to -1 (no limit).
+ * - `retention_ms`: maximum age of a record, based on its timestamp. -1 means no limit. Defaults to 604800000 (7
+ *   days).
+ * - `segment_bytes`: size of a log segment, from 1 MiB to 2147483647. Defaults to 64 MiB.
+ * - `max_message_bytes`: maximum size of a record batch, from 61 to 1048576. Defaults to 1048576.
+ * - `min_insync_replicas`: minimum number of in-sync replicas for a produce request with acks 'all', from 1 to 7. A
+ *   value above the replication factor is rejected. Defaults to 1.
+ * - `offsets_retention_ms`: time after a consumer group's last commit to a partition at which its committed offset
+ *   expires. Defaults to -1 (never). Set it higher than the longest time for which the topic is idle, or waiting
+ *   groups lose their offsets.
+ * - `cleanup_policy`: 0 (`delete`, the default) applies the retention limits, 1 (`compact`) retains the latest
+ *   record for each key, and 2 does both.
+ * - `delete_retention_ms`: time for which a tombstone is retained after the records that it deletes have been
+ *   removed. Defaults to 86400000 (1 day).
+ * - `min_cleanable_dirty_percent`: percentage of a partition that must be uncompacted before the log cleaner
+ *   compacts it (Kafka: `min.cleanable.dirty.ratio`). Defaults to 50.
+ * - `min_compaction_lag_ms`: minimum age of a record before log compaction can remove it. Defaults to 0.
+ * - `message_timestamp_type`: 0 (`CreateTime`, the default) keeps the producer's timestamp, and 1 (`LogAppendTime`)
+ *   uses the time at which the leader appended the record.
+ */
+export type TopicConfigName = (typeof TOPIC_CONFIG_NAMES)[number];
+
+/** Topic config values by name. Omitted configs are left unchanged. */
+export type TopicConfig = Readonly<Partial<Record<TopicConfigName, number>>>;
+
+/** Effective value and source of one topic config. */
+export interface TopicConfigEntry {
+  /** Config name: a `TopicConfigName`, or a name that only newer brokers support. */
+  readonly name: string;
+  /** Effective value of the config. */
+  readonly value: number;
+  /**
+   * Source of the value: `TOPIC` for a topic override, or `DEFAULT`. `UNKNOWN` is a source that this SDK version
+   * does not recognize.
+   */
+  readonly source: 'DEFAULT' | 'TOPIC' | 'UNKNOWN';
+  /** Unit of the value: "bytes", "ms", "replicas", "percent", or "policy" for an enumeration. */
+  readonly unit: string;
+}
+
+/** Partitions and configs of a topic. */
+export interface TopicDescription extends TopicInfo {
+  /** All configs of the topic, including defaults, in a fixed order. */
+  readonly config: readonly TopicConfigEntry[];
+}
+
+/** Changes to apply with `Admin.alterTopicConfig`. */
+export interface TopicConfigChange {
+  /** Configs to override, with their new values. */
+  readonly set?: TopicConfig;
+  /** Configs to reset to their defaults. */
+  readonly reset?: readonly TopicConfigName[];
+}

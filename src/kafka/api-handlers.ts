@@ -1,0 +1,60 @@
+/** The handlers of all supported Kafka APIs, by API key. The ApiVersions response is generated from this list. */
+
+import { apiVersions } from './handlers/api-versions.js';
+import { describeAcls, describeCluster, describeLogDirs } from './handlers/cluster.js';
+import { alterConfigs, describeConfigs, incrementalAlterConfigs } from './handlers/configs.js';
+import { fetch } from './handlers/fetch.js';
+import { findCoordinator, heartbeat, joinGroup, leaveGroup, syncGroup } from './handlers/group-members.js';
+import { offsetCommit, offsetFetch } from './handlers/group-offsets.js';
+import { deleteGroups, describeGroups, listGroups, offsetDelete } from './handlers/groups.js';
+import { initProducerId } from './handlers/init-producer-id.js';
+import { listOffsets } from './handlers/list-offsets.js';
+import { saslAuthenticate, saslHandshake } from './handlers/sasl.js';
+import { metadata } from './handlers/metadata.js';
+import {
+  alterPartitionReassignments,
+  createPartitions,
+  deleteRecords,
+  electLeaders,
+  listPartitionReassignments,
+} from './handlers/partitions.js';
+import { produce } from './handlers/produce.js';
+import { createTopics, deleteTopics } from './handlers/topics.js';
+import type { ApiHandler } from './handlers/handler.js';
+
+const ALL: readonly ApiHandler[] = [
+  produce,
+  fetch,
+  listOffsets,
+  metadata,
+  apiVersions(() => ALL),
+  saslHandshake,
+  saslAuthenticate,
+  createTopics,
+  deleteTopics,
+  initProducerId,
+  findCoordinator,
+  joinGroup,
+  syncGroup,
+  heartbeat,
+  leaveGroup,
+  offsetCommit,
+  offsetFetch,
+  listGroups,
+  describeGroups,
+  deleteGroups,
+  offsetDelete,
+  describeConfigs,
+  alterConfigs,
+  incrementalAlterConfigs,
+  createPartitions,
+  deleteRecords,
+  describeCluster,
+  describeLogDirs,
+  describeAcls,
+  electLeaders,
+  alterPartitionReassignments,
+  listPartitionReassignments,
+];
+
+export const API_HANDLERS: ReadonlyMap<number, ApiHandler> = new Map(ALL.map((each) => [each.api.key, each]));

@@ -1,0 +1,118 @@
+/**
+ * Limits the memory that all fetch responses of a broker hold together, from the log read until the response has
+ * been sent. When the budget is exhausted, a fetch waits in a queue. Small fetches have a separate queue, so that
+ * consumers at the end of a log do not wait for consumers that read old records.
+ */
+
+import type { Clock } from '../../broker/base/clock.js';
+
+/** Maximum bytes of records that all fetches on a broker hold together. */
+export const FETCH_BUDGET_BYTES = 134_217_728;
+/** Fraction of the free memory budget that one fetch may use. */
+const FETCH_BUDGET_FRACTION = 1 / 16;
+/** Maximum size of a small fetch. Small fetches use their own queue and an additional memory budget. */
+export const SMALL_FETCH_BYTES_MAX = 65_536;
+/** Additional memory budget that only small fetches can use. */
+const SMALL_FETCH_BUDGET_BYTES = 16_777_216;
+/**
+ * Maximum time that an unread response counts against the budget: `unreadStallMsMax` plus two of the listener's
+ * checks for stalled clients.
+ */
+export const FETCH_LEASE_MS_MAX = 12_000;
+
+/** The memory reserved for one fetch. */
+export interface Lease {
+  /**
+   * Resizes the reservation to the `bytes` actually read, and holds it until `onDelivered` calls back. Without
+   * `onDelivered`, the reservation is released immediately. It expires after `FETCH_LEASE_MS_MAX`; from then on the
+   * listener accounts for the bytes and disconnects clients that do not read.
+   */
+  retain(bytes: number, onDelivered?: (listener: () => void) => void): void;
+}
+
+interface Waiter {
+  readonly bytes: number;
+  admit(): void;
+}
+
+export class FetchMemoryBudget {
+  readonly #clock: Clock;
+  /** Queues of waiting small and large fetches, in arrival order. Each open request has at most one entry. */
+  readonly #small = new Set<Waiter>();
+  readonly #large = new Set<Waiter>();
+  #bytes = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /**
+   * Maximum bytes that one fetch should read now. It is a fraction of the free budget, so that under load fetches
+   * return less data instead of blocking.
+   */
+  get bytesPerFetchMax(): number {
+    const freeBytes = FETCH_BUDGET_BYTES - this.#bytes;
+    return Math.max(SMALL_FETCH_BYTES_MAX, Math.floor(freeBytes * FETCH_BUDGET_FRACTION));
+  }
+
+  /**
+   * Reserves memory for a read of up to `bytes`. Resolves to undefined if `waitMs` elapses or `signal` aborts
+   * first.
+   */
+  acquire(bytes: number, waitMs: number, signal?: AbortSignal): Promise<Lease | undefined> {
+    const queue = bytes <= SMALL_FETCH_BYTES_MAX ? this.#small : this.#large;
+    if (bytes === 0 || (queue.size === 0 && this.#fits(bytes))) return Promise.resolve(this.#lease(bytes));
+    if (signal?.aborted === true) return Promise.resolve(undefined);
+    return new Promise((resolve) => {
+      const finish = (lease?: Lease): void => {
+        cancel();
+        signal?.removeEventListener('abort', abort);
+        queue.delete(waiter);
+        resolve(lease);
+      };
+      const abort = (): void => {
+        finish();
+        this.#admit();
+      };
+      const waiter = { bytes, admit: () => finish(this.#lease(bytes)) };
+      const cancel = this.#clock.schedule(waitMs, abort);
+      signal?.addEventListener('abort', abort);
+      queue.add(waiter);
+    });
+  }
+
+  #fits(bytes: number): boolean {
+    const extraBytes = bytes <= SMALL_FETCH_BYTES_MAX ? SMALL_FETCH_BUDGET_BYTES : 0;
+    return this.#bytes + bytes <= FETCH_BUDGET_BYTES + extraBytes;
+  }
+
+  #lease(reservedBytes: number): Lease {
+    let heldBytes = reservedBytes;
+    this.#bytes += heldBytes;
+    const resize = (bytes: number): void => {
+      this.#bytes += bytes - heldBytes;
+      heldBytes = bytes;
+      this.#admit();
+    };
+    return {
+      retain: (bytes, onDelivered) => {
+        resize(onDelivered === undefined ? 0 : bytes);
+        if (heldBytes === 0) return;
+        const cancel = this.#clock.schedule(FETCH_LEASE_MS_MAX, () => resize(0));
+        onDelivered?.(() => {
+          cancel();
+          resize(0);
+        });
+      },
+    };
+  }
+
+  #admit(): void {
+    for (const queue of [this.#small, this.#large]) {
+      for (const waiter of queue) {
+        if (!this.#fits(waiter.bytes)) break;
+        waiter.admit();
+      }
+    }
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * Determines the replication factor of a new topic and the brokers that can host its replicas. Brokers that are
+ * expected to join are counted. Otherwise a topic created during cluster startup would permanently have too few
+ * replicas.
+ */
+import { BellwetherError } from '../../errors/bellwether-error.js';
+import { asLogIndex, type BrokerId } from '../../raft/types.js';
+import type { TopicsBroker } from './topics-broker.js';
+
+/** Default replication factor of a new topic, if the cluster has at least this many brokers. */
+const REPLICATION_FACTOR_DEFAULT = 3;
+
+export interface ReplicationRequest {
+  readonly topic: string;
+  /** Requested replication factor. Defaults to 3, or to the number of brokers if that is lower. */
+  readonly replicationFactor: number | undefined;
+}
+
+export interface AvailableBrokers {
+  readonly replicationFactor: number;
+  /** Active brokers that can host replicas. There are at least `replicationFactor` of them. */
+  readonly active: readonly BrokerId[];
+}
+
+/**
+ * Resolves once enough brokers are active for the replication factor. Waits only if the brokers that are expected
+ * to join would be enough.
+ *
+ * @throws BellwetherError INVALID_REPLICATION_FACTOR; TOPIC_ALREADY_EXISTS instead of waiting for a topic that
+ * exists; NO_LEADER if this broker has no cluster metadata yet.
+ */
+export async function waitForBrokers(
+  broker: TopicsBroker,
+  { topic, replicationFactor: requested }: ReplicationRequest,
+  timeoutMs: number,
+): Promise<AvailableBrokers> {
+  const { clock, cluster } = broker;
+  const deadlineMs = clock.monotonicMs() + timeoutMs;
+  for (;;) {
+    const active = activeBrokers(broker);
+    const awaited = awaitedBrokers(broker);
+    const all = active.length + awaited.length;
+    const replicationFactor = requested ?? Math.max(1, Math.min(REPLICATION_FACTOR_DEFAULT, all));
+    if (replicationFactor <= active.length) return { replicationFactor, active };
+    if (cluster.state.topics.has(topic)) {
+      throw new BellwetherError('TOPIC_ALREADY_EXISTS', `topic ${topic} already exists`, {
+        metadata: { topic },
+      });
+    }
+    const leftMs = deadlineMs - clock.monotonicMs();
+    const next = asLogIndex(cluster.appliedIndex + 1);
+    if (replicationFactor > all || leftMs <= 0 || !(await cluster.applied(next, leftMs))) {
+      if (cluster.state.clusterId === '') throw broker.notControllerError();
+      throw tooFewBrokers(replicationFactor, active.length, replicationFactor > all ? [] : awaited);
+    }
+  }
+}
+
+/** Returns the active brokers. The cluster's bootstrap brokers come first, in their configured order. */
+function activeBrokers({ options, cluster }: TopicsBroker): BrokerId[] {
+  const { brokers } = cluster.state;
+  const known = [...new Set([...options.bootstrap.filter((id) => brokers.has(id)), ...brokers.keys()])];
+  return known.filter((id) => brokers.get(id)?.status === 'ACTIVE');
+}
+
+/**
+ * Returns the brokers that are expected to join: bootstrap brokers that have not registered yet, and brokers with
+ * the status JOINING or REPLACING.
+ */
+function awaitedBrokers({ cluster }: TopicsBroker): BrokerId[] {
+  const { brokers } = cluster.state;
+  const unregistered = (cluster.members ?? []).filter((id) => !brokers.has(id));
+  const withoutDisk = [...brokers.values()].filter(
+    ({ status }) => status === 'JOINING' || status === 'REPLACING',
+  );
+  return [...unregistered, ...withoutDisk.map(({ id }) => id)];
+}
+
+function tooFewBrokers(requested: number, active: number, awaited: readonly BrokerId[]): BellwetherError {
+  const missing = awaited.join(', ');
+  const advice =
+    missing === ''
+      ? ''
+      : `; ${missing} did not join in time: start the missing brokers or use a replication factor of at most ${String(active)}`;
+  return new BellwetherError(
+    'INVALID_REPLICATION_FACTOR',
+    `replication factor ${String(requested)} is larger than the number of active brokers (${String(active)})${advice}`,
+    {
+      metadata: {
+        replication_factor: String(requested),
+        brokers: String(active),
+        ...(missing !== '' && { awaited: missing }),
+      },
+    },
+  );
+}

@@ -1,0 +1,141 @@
+/** Members that come, go, fall silent and are late, in any order: what must hold of their shares at all times, and in the end. */
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { ClassicGroup } from '../../src/groups/classic-group.js';
+import { isGroupRejection, type JoinRequest } from '../../src/groups/membership.js';
+import { ManualClock } from '../broker/manual-clock.js';
+import { settled } from '../broker/outcomes.js';
+
+const PARTITIONS = 5;
+const SESSION_MS = 1_000;
+const REBALANCE_MS = 2_000;
+
+const REQUEST: Omit<JoinRequest, 'memberId'> = {
+  clientId: 'c',
+  clientAddress: '',
+  protocolType: 'consumer',
+  protocols: [{ name: 'even', metadata: new Uint8Array() }],
+  sessionTimeoutMs: SESSION_MS,
+  rebalanceTimeoutMs: REBALANCE_MS,
+  takesId: true,
+  mayKeepAssignment: true,
+};
+
+/** A client that does as Kafka's do, until it is silenced. */
+class Member {
+  readonly #group: ClassicGroup;
+  readonly #owners: Owners;
+  #id = '';
+  #generation = -1;
+  #isBusy = false;
+  isSilent = false;
+  share: readonly number[] = [];
+
+  constructor(group: ClassicGroup, owners: Owners) {
+    this.#group = group;
+    this.#owners = owners;
+  }
+
+  get generation(): number {
+    return this.#generation;
+  }
+
+  /** Joins where it has to; else sends a heartbeat. */
+  async step(): Promise<void> {
+    if (this.isSilent || this.#isBusy) return;
+    const ref = { memberId: this.#id, generation: this.#generation };
+    if (this.#generation >= 0 && this.#group.heartbeat(ref) === undefined) return;
+    this.#isBusy = true;
+    this.share = [];
+    this.#generation = -1;
+    await this.#join();
+    this.#isBusy = false;
+  }
+
+  leave(): void {
+    this.isSilent = true;
+    this.#group.leave({ memberId: this.#id });
+  }
+
+  async #join(): Promise<void> {
+    const joined = await this.#group.join({ ...REQUEST, memberId: this.#id });
+    if (isGroupRejection(joined)) {
+      this.#id = joined.refusal === 'memberIdRequired' ? (joined.memberId ?? '') : '';
+      return;
+    }
+    if (this.isSilent) return;
+    const { members, generation } = joined;
+    const assignments = members.map(({ memberId }, nth) => ({
+      memberId,
+      assignment: Uint8Array.from(
+        Array.from({ length: PARTITIONS }, (_, partition) => partition).filter(
+          (p) => p % members.length === nth,
+        ),
+      ),
+    }));
+    const synced = await this.#group.sync({ ...joined, assignments });
+    if (isGroupRejection(synced) || this.isSilent) return;
+    this.#generation = generation;
+    this.share = [...synced.assignment];
+    this.#owners.take(generation, this.share, this.#id);
+  }
+}
+
+/** Who had each partition in each generation. */
+class Owners {
+  readonly #of = new Map<string, string>();
+
+  take(generation: number, partitions: readonly number[], member: string): void {
+    for (const partition of partitions) {
+      const key = `${generation}/${partition}`;
+      expect(this.#of.get(key) ?? member, `partition ${partition} in generation ${generation}`).toBe(member);
+      this.#of.set(key, member);
+    }
+  }
+}
+
+const event = fc.oneof(
+  { weight: 3, arbitrary: fc.constant({ kind: 'come' as const }) },
+  { weight: 1, arbitrary: fc.record({ kind: fc.constant('leave' as const), nth: fc.nat(9) }) },
+  { weight: 1, arbitrary: fc.record({ kind: fc.constant('fall silent' as const), nth: fc.nat(9) }) },
+  { weight: 6, arbitrary: fc.record({ kind: fc.constant('wait' as const), ms: fc.nat(1_500) }) },
+);
+
+it('no partition has two owners in a generation, and in the end each has one', async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(event, { maxLength: 40 }), async (events) => {
+      const clock = new ManualClock();
+      let last = 0;
+      const confirm = (): Promise<void> => Promise.resolve();
+      const nextGeneration = (): Promise<number> => Promise.resolve((last += 1));
+      const group = new ClassicGroup({
+        clock,
+        nextGeneration,
+        storeMetadata: () => undefined,
+        confirm,
+        failed: () => undefined,
+      });
+      const owners = new Owners();
+      const members: Member[] = [new Member(group, owners)];
+      const pass = async (ms: number): Promise<void> => {
+        for (let passedMs = 0; passedMs <= ms; passedMs += 100) {
+          for (const member of members) void member.step();
+          clock.advance(100);
+          await settled();
+        }
+      };
+      for (const each of events) {
+        if (each.kind === 'come') members.push(new Member(group, owners));
+        else if (each.kind === 'wait') await pass(each.ms);
+        else if (each.kind === 'leave') members[each.nth]?.leave();
+        else if (members[each.nth] !== undefined) members[each.nth]!.isSilent = true;
+      }
+      await pass(2 * (SESSION_MS + REBALANCE_MS) + 6_000);
+      const present = members.filter(({ isSilent }) => !isSilent);
+      const shares = present.flatMap(({ share }) => share).sort((a, b) => a - b);
+      expect(shares).toEqual(present.length === 0 ? [] : [0, 1, 2, 3, 4]);
+      expect(new Set(present.map(({ generation }) => generation)).size).toBeLessThanOrEqual(1);
+    }),
+    { numRuns: 100 },
+  );
+});

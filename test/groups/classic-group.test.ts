@@ -1,0 +1,318 @@
+import { beforeEach, describe, expect, it } from 'vitest';
+import { ClassicGroup } from '../../src/groups/classic-group.js';
+import type {
+  JoinResult,
+  JoinRequest,
+  GroupMetadata,
+  GroupRejection,
+  SyncResult,
+} from '../../src/groups/membership.js';
+import { ManualClock } from '../broker/manual-clock.js';
+import { settled } from '../broker/outcomes.js';
+
+const SESSION_MS = 10_000;
+const REBALANCE_MS = 30_000;
+/** Longer than a group that was empty waits for more members. */
+const GATHERED_MS = 100;
+
+function wish(name: string): Uint8Array {
+  return Buffer.from(name);
+}
+
+const REQUEST: JoinRequest = {
+  memberId: '',
+  clientId: 'c',
+  clientAddress: '127.0.0.1:1',
+  protocolType: 'consumer',
+  protocols: [{ name: 'range', metadata: wish('orders') }],
+  sessionTimeoutMs: SESSION_MS,
+  rebalanceTimeoutMs: REBALANCE_MS,
+  takesId: false,
+  mayKeepAssignment: true,
+};
+
+let clock: ManualClock;
+let group: ClassicGroup;
+let generation: number;
+let failsToStore: boolean;
+let kept: GroupMetadata | undefined;
+
+beforeEach(() => {
+  clock = new ManualClock();
+  generation = 0;
+  failsToStore = false;
+  kept = undefined;
+  group = newGroup();
+});
+
+function newGroup(): ClassicGroup {
+  return new ClassicGroup({
+    clock,
+    nextGeneration: () => {
+      if (failsToStore) return Promise.reject(new Error('no quorum'));
+      generation += 1;
+      return Promise.resolve(generation);
+    },
+    storeMetadata: (_, members) => (kept = members),
+    confirm: () => Promise.resolve(),
+    failed: () => undefined,
+  });
+}
+
+/** What has come of a request; undefined while it waits. */
+interface Pending<T> {
+  outcome: T | GroupRejection | undefined;
+}
+
+function follow<T>(answer: Promise<T | GroupRejection> | T | GroupRejection): Pending<T> {
+  const pending: Pending<T> = { outcome: undefined };
+  void Promise.resolve(answer).then((outcome) => (pending.outcome = outcome));
+  return pending;
+}
+
+function join(changes: Partial<JoinRequest> = {}): Pending<JoinResult> {
+  return follow(group.join({ ...REQUEST, ...changes }));
+}
+
+async function pass(ms: number): Promise<void> {
+  clock.advance(ms);
+  await settled();
+}
+
+function joined({ outcome }: Pending<JoinResult>): JoinResult {
+  if (outcome === undefined || 'refusal' in outcome)
+    throw new Error(`not joined: ${JSON.stringify(outcome)}`);
+  return outcome;
+}
+
+function sync(member: JoinResult, assignments: Readonly<Record<string, string>> = {}): Pending<SyncResult> {
+  const given = Object.entries(assignments).map(([memberId, text]) => ({ memberId, assignment: wish(text) }));
+  return follow(group.sync({ ...member, assignments: given }));
+}
+
+/** Two members that have joined, and their shares; the first leads. */
+async function stable(): Promise<[JoinResult, JoinResult]> {
+  const answers = [join(), join()];
+  await pass(GATHERED_MS);
+  const [a, b] = answers.map(joined) as [JoinResult, JoinResult];
+  const shares = [sync(a, { [a.memberId]: '0', [b.memberId]: '1' }), sync(b)];
+  await settled();
+  expect(shares.map(({ outcome }) => outcome)).toMatchObject([
+    { assignment: wish('0') },
+    { assignment: wish('1') },
+  ]);
+  return [a, b];
+}
+
+describe('a group', () => {
+  it('gives all members one generation, and the leader alone the list of them', async () => {
+    const [a, b] = await stable();
+    expect([a.generation, b.generation, a.leader, b.leader]).toEqual([1, 1, a.memberId, a.memberId]);
+    expect(a.members.map(({ memberId }) => memberId)).toEqual([a.memberId, b.memberId]);
+    expect(b.members).toEqual([]);
+  });
+
+  it('holds back the shares until the leader has assigned them', async () => {
+    const answers = [join(), join()];
+    await pass(GATHERED_MS);
+    const [a, b] = answers.map(joined) as [JoinResult, JoinResult];
+    const share = sync(b);
+    await settled();
+    expect(share.outcome).toBeUndefined();
+    sync(a, { [b.memberId]: '1' });
+    await settled();
+    expect(share.outcome).toMatchObject({ assignment: wish('1') });
+  });
+
+  it('has everybody join anew when one comes, and then at once', async () => {
+    const [a, b] = await stable();
+    const third = join();
+    await settled();
+    expect(group.heartbeat(a)).toEqual({ refusal: 'rebalancing' });
+    const again = [join({ memberId: a.memberId }), join({ memberId: b.memberId })];
+    await settled();
+    expect([...again, third].map((each) => joined(each).generation)).toEqual([2, 2, 2]);
+    expect(group.heartbeat(a)).toEqual({ refusal: 'wrongGeneration' });
+  });
+
+  it('goes on at the next coordinator, without a member that is not heard there', async () => {
+    const [a, b] = await stable();
+    const { members = [] } = kept ?? {};
+    expect(members.map(({ id, assignment }) => [id, assignment])).toEqual([
+      [a.memberId, wish('0')],
+      [b.memberId, wish('1')],
+    ]);
+    const before = group.describe();
+    group = newGroup();
+    group.restore(a.generation, kept!);
+    expect(group.describe()).toEqual(before);
+    expect([group.heartbeat(a), group.validateCommit(b)]).toEqual([undefined, undefined]);
+    await pass(SESSION_MS - 1);
+    group.heartbeat(a);
+    await pass(1);
+    expect([group.heartbeat(a), group.heartbeat(b)]).toEqual([
+      { refusal: 'rebalancing' },
+      { refusal: 'unknownMember' },
+    ]);
+  });
+
+  it('keeps nothing for the next coordinator once all members have left', async () => {
+    const members = await stable();
+    expect(kept).toBeDefined();
+    for (const { memberId } of members) group.leave({ memberId });
+    expect(kept).toBeUndefined();
+  });
+
+  it('goes on without a member that leaves, or is not heard any more', async () => {
+    const [a, b] = await stable();
+    expect(group.leave({ memberId: b.memberId })).toBeUndefined();
+    const again = join({ memberId: a.memberId });
+    await settled();
+    expect(joined(again).members).toHaveLength(1);
+    sync(joined(again));
+    await pass(SESSION_MS * 2);
+    expect(group.describe()).toMatchObject({ state: 'Empty', members: [] });
+  });
+
+  it('waits for a member only as long as it may take to join again', async () => {
+    const [a, b] = await stable();
+    const third = join();
+    for (let waitedMs = 0; waitedMs < REBALANCE_MS; waitedMs += 1_000) {
+      group.heartbeat(b);
+      await pass(1_000);
+    }
+    expect(joined(third).generation).toBe(2);
+    expect(group.heartbeat(a)).toEqual({ refusal: 'unknownMember' });
+  });
+
+  it('is not held up by a leader that assigns nothing', async () => {
+    const answers = [join(), join()];
+    await pass(GATHERED_MS);
+    const [a, b] = answers.map(joined) as [JoinResult, JoinResult];
+    const share = sync(b);
+    for (let waitedMs = 0; waitedMs < REBALANCE_MS; waitedMs += 1_000) {
+      group.heartbeat(a);
+      await pass(1_000);
+    }
+    expect(share.outcome).toEqual({ refusal: 'rebalancing' });
+    expect(group.heartbeat(a)).toEqual({ refusal: 'unknownMember' });
+  });
+
+  it('names a new member first where the client understands that, and has no member if it never comes', async () => {
+    const named = join({ takesId: true });
+    await settled();
+    const { outcome } = named;
+    if (outcome === undefined || !('refusal' in outcome)) throw new Error('it has joined at once');
+    expect(outcome).toMatchObject({ refusal: 'memberIdRequired' });
+    const second = join({ takesId: true, memberId: outcome.memberId ?? '' });
+    await pass(GATHERED_MS);
+    expect(joined(second).memberId).toBe(outcome.memberId);
+    expect(await group.join({ ...REQUEST, memberId: 'invented' })).toEqual({ refusal: 'unknownMember' });
+  });
+
+  it('takes the protocol that all know and most like', async () => {
+    const protocols = (...names: string[]) => names.map((name) => ({ name, metadata: wish(name) }));
+    const answers = [
+      join({ protocols: protocols('sticky', 'range') }),
+      join({ protocols: protocols('range', 'sticky') }),
+      join({ protocols: protocols('other', 'range', 'sticky') }),
+    ];
+    await pass(GATHERED_MS);
+    expect(answers.map((each) => joined(each).protocol)).toEqual(['range', 'range', 'range']);
+    expect(await group.join({ ...REQUEST, protocols: protocols('unheard') })).toEqual({
+      refusal: 'inconsistentProtocol',
+    });
+  });
+
+  it('sends its members away when a generation cannot be stored', async () => {
+    failsToStore = true;
+    const answer = join();
+    await pass(GATHERED_MS);
+    expect(answer.outcome).toEqual({ refusal: 'notAvailable' });
+  });
+});
+
+describe('a member by connection', () => {
+  function presence() {
+    const told: string[] = [];
+    return {
+      told,
+      isConnected: () => true,
+      rejoinRequested: () => void told.push('sent away'),
+      evicted: () => void told.push('evicted'),
+    };
+  }
+
+  it('is waited for while its connection lasts, and gone with the one by which it joined last', async () => {
+    const [first, second] = [presence(), presence()];
+    const lonely = join({ presence: first });
+    await pass(GATHERED_MS);
+    const { memberId } = joined(lonely);
+    sync(joined(lonely));
+    const other = join();
+    await pass(SESSION_MS * 2);
+    expect([first.told, other.outcome]).toEqual([['sent away'], undefined]);
+    const back = join({ memberId, presence: second });
+    await settled();
+    expect([joined(back).generation, joined(other).generation]).toEqual([2, 2]);
+    group.lost(memberId, first);
+    expect(group.memberCount).toBe(2);
+    group.lost(memberId, second);
+    expect(group.memberCount).toBe(1);
+  });
+
+  it('is told that it is none any more when it does not come back in time', async () => {
+    const late = presence();
+    const lonely = join({ presence: late });
+    await pass(GATHERED_MS);
+    sync(joined(lonely));
+    const other = join();
+    await pass(REBALANCE_MS);
+    expect(late.told).toEqual(['sent away', 'evicted']);
+    expect(joined(other).members).toHaveLength(1);
+  });
+});
+
+describe('a static member', () => {
+  it('that comes back as another process has its share, and nobody joins anew', async () => {
+    const answers = [join(), join({ instanceId: 'i' })];
+    await pass(GATHERED_MS);
+    const [a, b] = answers.map(joined) as [JoinResult, JoinResult];
+    sync(a, { [a.memberId]: '0', [b.memberId]: '1' });
+    sync(b);
+    await settled();
+    const back = join({ instanceId: 'i' });
+    await settled();
+    expect(joined(back)).toMatchObject({ generation: 1, leader: a.memberId });
+    const share = sync(joined(back));
+    await settled();
+    expect(share.outcome).toMatchObject({ assignment: wish('1') });
+    expect(group.heartbeat(a)).toBeUndefined();
+    expect(group.heartbeat({ ...b, instanceId: 'i' })).toEqual({ refusal: 'fencedInstance' });
+  });
+
+  it.each(['open', 'settled'])(
+    'begins another generation while a commit of the one before is open: %s',
+    async (commit) => {
+      const first = join({ instanceId: 'i' });
+      await pass(GATHERED_MS);
+      sync(joined(first));
+      const settle = group.trackCommit(joined(first));
+      if (commit === 'settled') settle();
+      const back = join({ instanceId: 'i' });
+      await pass(GATHERED_MS);
+      expect(joined(back).generation).toBe(commit === 'open' ? 2 : 1);
+    },
+  );
+});
+
+describe('offsets', () => {
+  it('are taken from members of this generation, and from outside only while there are none', async () => {
+    const outside = { memberId: '', generation: -1 };
+    expect(group.validateCommit(outside)).toBeUndefined();
+    const [a] = await stable();
+    expect(group.validateCommit(a)).toBeUndefined();
+    expect(group.validateCommit(outside)).toEqual({ refusal: 'unknownMember' });
+    expect(group.validateCommit({ ...a, generation: 0 })).toEqual({ refusal: 'wrongGeneration' });
+  });
+});

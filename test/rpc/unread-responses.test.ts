@@ -1,0 +1,51 @@
+import { type ClientHttp2Stream, connect, constants } from 'node:http2';
+import { Server, ServerCredentials } from '@grpc/grpc-js';
+import { expect, it, onTestFinished } from 'vitest';
+import { limitUnreadResponses } from '../../src/rpc/unread-responses.js';
+import { ECHO } from './test-service.js';
+
+/** More than the receive window of a client takes. */
+const ANSWER_BYTES = 400_000;
+
+it('ends who takes nothing, once too much waits, and nobody who reads', async () => {
+  const server = new Server();
+  const echo = (_call: unknown, answer: (error: null, text: string) => void): void =>
+    answer(null, 'x'.repeat(ANSWER_BYTES));
+  server.addService({ echo: ECHO }, { echo });
+  const port = await new Promise<number>((resolve, reject) => {
+    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) => {
+      if (error) reject(error);
+      else resolve(bound);
+    });
+  });
+  expect(limitUnreadResponses(server, { bytesMax: 500_000, stallMsMax: 500 })).toBeUndefined();
+  const session = connect(`http://127.0.0.1:${String(port)}`);
+  onTestFinished(() => {
+    session.destroy();
+    server.forceShutdown();
+  });
+  const ask = (): ClientHttp2Stream => {
+    const stream = session.request({
+      ':method': 'POST',
+      ':path': ECHO.path,
+      'content-type': 'application/grpc',
+      te: 'trailers',
+    });
+    stream.on('error', () => undefined);
+    const message = Buffer.from('x');
+    stream.end(Buffer.concat([Buffer.from([0, 0, 0, 0, message.length]), message]));
+    return stream;
+  };
+  const unread = [ask(), ask(), ask()];
+  const codes = unread.map(
+    (stream) => new Promise((resolve) => stream.on('close', () => resolve(stream.rstCode))),
+  );
+  // What two of them wait for together is allowed again.
+  expect(await Promise.race(codes)).toBe(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+  const reader = ask();
+  let bytes = 0;
+  reader.on('data', (chunk: Buffer) => (bytes += chunk.length));
+  await new Promise((resolve) => reader.on('end', resolve));
+  expect(bytes).toBeGreaterThan(ANSWER_BYTES);
+  expect(unread.filter(({ closed }) => !closed).length).toBeGreaterThanOrEqual(1);
+});
