@@ -97,7 +97,7 @@ export class Raft {
     return this.#state.log.durableIndex;
   }
 
-  /** The active membership. See memberships.ts. */
+  /** The active Raft membership (voters and learners). See memberships.ts. */
   get membership(): Membership {
     return this.#state.log.membership;
   }
@@ -114,7 +114,8 @@ export class Raft {
 
   /**
    * Whether this replica is the leader and a majority of the voters know that the active membership is committed.
-   * Until then, an election may need the previous voters, so a removed broker must keep its replica.
+   * While this is false, an election may still need votes from the previous voters. A removed broker must therefore
+   * keep its replica.
    */
   get membershipIsKnown(): boolean {
     return membershipIsKnown(this.#state);
@@ -134,8 +135,8 @@ export class Raft {
   }
 
   /**
-   * Whether this replica is the leader and has committed an entry in its term, so that its commit index is up to
-   * date.
+   * Whether this replica is the leader and has committed an entry in its current term. Only then is the leader's
+   * commit index up to date.
    */
   get leadsWithCommit(): boolean {
     const { leadership, log } = this.#state;
@@ -143,8 +144,8 @@ export class Raft {
   }
 
   /**
-   * The time of this leader's election and the index of its no-op entry (0 if it has none). Undefined if this
-   * replica is not the leader.
+   * The time when this replica became leader, and the index of its no-op entry (0 if there is no such entry).
+   * Undefined if this replica is not the leader.
    */
   get electedAs(): { readonly sinceMs: number; readonly termStart: LogIndex } | undefined {
     return this.#state.leadership;
@@ -156,8 +157,8 @@ export class Raft {
   }
 
   /**
-   * Returns the remaining time for which a deposed leader ranks last in the preference order, or 0 if `replica` has
-   * no cool-down.
+   * Returns the remaining cool-down of `replica` in milliseconds, or 0 if there is no cool-down. During its
+   * cool-down, a deposed leader has the lowest election priority.
    */
   coolDownMs(nowMs: number, replica: BrokerId): number {
     const { deposed } = this.#state;
@@ -188,8 +189,8 @@ export class Raft {
   }
 
   /**
-   * Returns whether a learner is alive and close enough to the end of the log to be promoted without delaying
-   * commits.
+   * Returns whether a learner can be promoted to voter without delaying commits. The learner must be alive and
+   * close to the end of the log.
    */
   isCaughtUp(learner: BrokerId): boolean {
     const progress = this.#state.leadership?.progress.get(learner);
@@ -201,7 +202,7 @@ export class Raft {
     return this.#state.alive.has(peer);
   }
 
-  /** Time at which `tick` must next be called, on the caller's clock. Infinity if no timer is set. */
+  /** Deadline for the next call to `tick`, on the caller's clock. Infinity if no timer is set. */
   get deadlineMs(): number {
     const { leadership } = this.#state;
     return leadership === undefined
@@ -241,7 +242,7 @@ export class Raft {
     this.#state.log.compact(index, data);
   }
 
-  /** Requests a linearizable read. A later `Ready` confirms or rejects it. */
+  /** Requests a linearizable read (ReadIndex). A later `Ready` confirms or rejects the read. */
   requestRead(): ReadResult {
     return requestRead(this.#state);
   }
@@ -297,20 +298,23 @@ export class Raft {
     onVoteRequestFailed(this.#state, nowMs, request);
   }
 
-  /** Reports that `peer` may have a new data directory, which invalidates its replication progress (B12). */
+  /**
+   * Reports that `peer` may have a new data directory. The replication progress recorded for `peer` is then invalid
+   * (B12).
+   */
   peerReplaced(peer: BrokerId): void {
     resetProgress(this.#state, peer);
   }
 
   /**
-   * Reports a leader announcement for `term`. Followers need it because an initial leader with an empty log sends
-   * no appends.
+   * Reports a leader announcement for `term`. Followers need the announcement to discover an initial leader, which
+   * sends no AppendEntries requests while its log is empty.
    */
   leaderAnnounced(nowMs: number, leader: BrokerId, term: Term): void {
     followInitialLeader(this.#state, nowMs, leader, term);
   }
 
-  /** Reports that the leader of `term` resigned while its broker is still running (B26). */
+  /** Reports that the leader of `term` has stepped down, although its broker is still running (B26). */
   leaderResigned(nowMs: number, leader: BrokerId, term: Term): void {
     if (leader !== this.#state.config.id) endLeadership(this.#state, nowMs, leader, term);
   }

@@ -1,20 +1,20 @@
 /**
  * Linearizable reads with ReadIndex (Ongaro's thesis, section 6.4).
  *
- * A leader can serve a read locally after it confirms that it was still the leader when the read arrived. To
- * confirm this, it piggybacks a round number on its appends. A voter that acknowledges round `r` in the leader's
- * term had not moved to a later term when the round started. If a quorum acknowledges the round, no later leader
- * can have committed anything by then. The following rules make this safe:
- * - A new leader's commit index can lag behind writes acknowledged in earlier terms, so no round starts until the
+ * Before serving a read locally, a leader must confirm that it was still the leader when the read arrived. The
+ * leader piggybacks a round number on its AppendEntries requests. An acknowledgement of that round in the leader's
+ * term proves that the voter had not moved to a later term when the round started. If a quorum acknowledges the
+ * round, no later leader committed anything before the round started. The following rules make this safe:
+ * - A new leader's commit index can lag behind writes acknowledged in earlier terms. No round starts until the
  *   leader has committed an entry in its own term (B28).
  * - Round numbers increase within a term, every message carries its term, and a leader never resumes a term after a
  *   restart. A (term, round) pair is therefore unique, and a delayed response cannot confirm a later read (B29). A
  *   follower that rejects an append from an earlier term acknowledges no round.
  * - A read joins only a round that starts after the read arrived. One round confirms all reads that are waiting
- *   when it starts.
- * - Followers acknowledge rounds in normal append responses, which are sent in order after pending writes are
- *   durable. A round does not need durability, but sharing the path keeps responses ordered and their log positions
- *   accurate.
+ *   when the round starts.
+ * - Followers acknowledge rounds in normal AppendEntries responses. These responses are sent in order, after
+ *   pending writes are durable. A round does not need durability, but using the same path keeps the responses
+ *   ordered and their log positions accurate.
  */
 
 import { highestOfQuorum } from './quorum.js';
@@ -65,7 +65,10 @@ export function advanceReads(state: RaftState): void {
   reads.rounds.splice(0, done);
 }
 
-/** Returns the latest unconfirmed ReadIndex round, which must be sent to live followers, or 0 if there is none. */
+/**
+ * Returns the number of the latest unconfirmed ReadIndex round, or 0 if all rounds are confirmed. The leader must
+ * send this number to its live followers.
+ */
 export function openRound({ reads }: Leadership): number {
   return reads.rounds.at(-1)?.round ?? 0;
 }

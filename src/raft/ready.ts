@@ -21,11 +21,14 @@ import type { ConfirmedRead, RaftState, ReadId } from './state.js';
 import { asLogIndex, type Entry, type HardState, type LogIndex } from './types.js';
 
 export interface Ready {
-  /** Sequence number of the latest write, including any in this `Ready`. 0 before the first write. */
+  /**
+   * Sequence number of the latest storage write, including the write in this `Ready`, if any. The value is 0 before
+   * the first write.
+   */
   readonly sequence: number;
   /**
    * The hard state to persist, or undefined if there is nothing to write. Its commit index covers only entries from
-   * earlier writes, so a torn write cannot leave it ahead of the log.
+   * earlier writes, so a torn write cannot leave the commit index ahead of the log.
    */
   readonly hardState: HardState | undefined;
   /** A new snapshot to persist, created by local compaction or received from the leader. */
@@ -42,10 +45,11 @@ export interface Ready {
 }
 
 /**
- * Returns whether the commit index needs a write of its own. The commit of the active membership must be persisted,
- * or a restarted replica could wait for votes from removed voters. With `persistCommit`, every commit must be
- * persisted. A separate write may be needed because a write's commit index never covers the entries in that same
- * write.
+ * Returns whether a separate write is needed to persist the commit index. The commit index in a write never covers
+ * the entries in that same write.
+ *
+ * The commit index must be persisted when the active membership commits. Otherwise, a restarted replica could wait
+ * for votes from removed voters. With `persistCommit`, every change of the commit index must be persisted.
  */
 function needsCommitWrite({ config, log, commitWritten }: RaftState): boolean {
   const { membershipIndex, commitIndex, submittedIndex } = log;

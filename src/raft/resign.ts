@@ -1,4 +1,4 @@
-/** Resignation, in which a leader steps down without having seen a later term. */
+/** Leader resignation: a leader steps down voluntarily, without having seen a higher term. */
 
 import { becomeFollower, type RaftState } from './state.js';
 import type { ResignationCause } from './types.js';

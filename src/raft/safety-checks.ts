@@ -1,8 +1,10 @@
 /**
- * Detects Raft safety violations that can occur only if replicas silently lost durable votes or entries.
+ * Detects Raft safety violations. These violations can occur only if replicas have silently lost durable votes or
+ * entries.
  *
  * The replica that detects a violation is not at fault, and it may hold the only remaining copy of committed
- * entries. It therefore leaves the group and preserves its log, instead of following the leader or exiting.
+ * entries. That replica therefore leaves the Raft group and preserves its log. It does not follow the leader or
+ * exit the process.
  */
 
 import type { RaftLog } from './log.js';
@@ -44,8 +46,8 @@ export function checkLeaderCompleteness(log: RaftLog, append: Append): void {
 }
 
 /**
- * Returns whether the committed entry at `index` can have `term`. A compacted entry cannot have a higher term than
- * the snapshot.
+ * Returns whether `term` is consistent with the committed entry at `index`. If that entry has been compacted,
+ * `term` must not exceed the snapshot's term.
  */
 function canHaveTerm(log: RaftLog, index: LogIndex, term: Term): boolean {
   const known = log.termAt(index);

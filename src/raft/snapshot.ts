@@ -1,9 +1,11 @@
 /**
- * Snapshot transfer to followers that need entries that the leader has compacted (Raft section 7).
+ * Raft snapshot transfer (InstallSnapshot, Raft section 7). A follower receives a snapshot if the leader has
+ * already compacted the entries that the follower needs.
  *
- * One chunk is in flight at a time. The first chunk is empty and asks how many bytes the follower already has, so
- * that a transfer can resume after a disconnect or under a new leader with the same snapshot. A snapshot contains
- * no records: they are in the entries after it, which are sent as normal appends.
+ * One chunk is in flight at a time. The first chunk is empty and asks how many bytes the follower already has. A
+ * transfer can therefore resume after a disconnect, or under a new leader with the same snapshot. A snapshot
+ * contains no records. The records are in the log entries after the snapshot, and AppendEntries replicates those
+ * entries.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -17,8 +19,8 @@ import type { BrokerId } from './types.js';
 const EMPTY = new Uint8Array(0);
 
 /**
- * Sends the next chunk of a follower's snapshot transfer. Starts a transfer of the latest snapshot if none is in
- * progress.
+ * Sends the next snapshot chunk to a follower. If no transfer is in progress, starts a transfer of the latest
+ * snapshot.
  */
 export function sendChunk(state: RaftState, nowMs: number, peer: BrokerId, progress: Progress): void {
   if (progress.sending === undefined) {
@@ -90,7 +92,7 @@ export function onInstallSnapshot(state: RaftState, nowMs: number, chunk: Instal
   reply(state, chunk, true);
 }
 
-/** Queues a snapshot response, to be sent after the state that it reports is durable. */
+/** Queues an InstallSnapshot response. The response is sent after the reported state is durable. */
 function reply(state: RaftState, chunk: InstallSnapshot, installed: boolean): void {
   const { snapshotIndex, snapshotTerm, checksum } = chunk;
   state.messagesAfterPersist.push({

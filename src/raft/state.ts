@@ -1,8 +1,8 @@
 /**
  * The Raft state of one replica, and its role transitions.
  *
- * Time is always passed in, as milliseconds on a monotonic clock. Peer liveness is also an input. It is tracked per
- * pair of brokers and not per group, so an idle group has no timers and sends no messages.
+ * The caller always passes in the time, as milliseconds on a monotonic clock. The caller also reports peer
+ * liveness. Liveness is tracked per pair of brokers, so an idle Raft group has no timers and sends no messages.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -21,8 +21,8 @@ export interface Campaign {
   readonly votes: Map<BrokerId, boolean>;
   readonly leadershipTransfer: boolean;
   /**
-   * Sequence number of the write that persists the candidate's own vote, which counts only after that write.
-   * Undefined in a pre-vote.
+   * Sequence number of the write that persists the candidate's own vote. The vote counts only after that write is
+   * durable. Undefined in a pre-vote.
    */
   ownVoteSequence: number | undefined;
 }
@@ -30,19 +30,19 @@ export interface Campaign {
 /** A leadership transfer in progress. */
 export interface Transfer {
   readonly target: BrokerId;
-  /** The target must reach this index before writes are blocked. */
+  /** Log index that the transfer target must reach before the leader blocks writes. */
   readonly catchUpIndex: LogIndex;
   readonly maxBlockMs: number;
   readonly cause: TransferCause;
-  /** Time at which the current phase of the transfer times out. */
+  /** Deadline for the current phase of the leadership transfer. */
   deadlineMs: number;
   blocked: boolean;
-  /** Time at which writes were blocked, or Infinity if they are still accepted. */
+  /** Time when the leader started blocking writes, or Infinity if writes are still accepted. */
   blockedSinceMs: number;
   timeoutNowSent: boolean;
 }
 
-/** ID of a linearizable read, unique within this replica until it restarts. */
+/** ID of a linearizable read. IDs are unique within one replica and may be reused after a restart. */
 export type ReadId = number;
 
 /** Linearizable reads that are waiting for a quorum to confirm leadership. See reads.ts. */
@@ -57,39 +57,43 @@ export interface WaitingReads {
   lastRound: number;
 }
 
-/** A read that can be served from the state at `index` or later. */
+/** A confirmed linearizable read. It can be served once the state machine has applied `index`. */
 export interface ConfirmedRead {
   readonly id: ReadId;
   /**
-   * The read index: the commit index when the read's round started. It covers every entry committed before the read
-   * arrived.
+   * The read index, which is the commit index at the start of the ReadIndex round. The read index covers every
+   * entry committed before the read arrived.
    */
   readonly index: LogIndex;
 }
 
 /** State that exists only on the leader. */
 export interface Leadership {
-  /** Time at which the election was won. */
+  /** Time when this replica won the election. */
   readonly sinceMs: number;
   /** Replication progress of every other member, including learners. */
   readonly progress: Map<BrokerId, Progress>;
   /**
-   * Index of the term's no-op entry, or 0 if it has none. The leader's commit index is up to date after this entry
-   * commits.
+   * Index of the term's no-op entry, or 0 if the term has no such entry. The leader's commit index is up to date
+   * once the no-op entry commits.
    */
   readonly termStart: LogIndex;
   readonly uncommitted: { readonly index: LogIndex; readonly bytes: number }[];
   uncommittedBytes: number;
-  /** Time at which the leader steps down for lack of a quorum, or Infinity while a quorum is reachable. */
+  /**
+   * CheckQuorum deadline. The leader steps down if no quorum is reachable by this time. Infinity while a quorum is
+   * reachable.
+   */
   checkQuorumDeadlineMs: number;
   /**
-   * Time at which to send the commit index without entries, or Infinity if no commit index is waiting to be sent.
+   * Deadline for sending the commit index to followers in an empty AppendEntries request. Infinity if there is no
+   * new commit index to send.
    */
   commitDueMs: number;
   transfer: Transfer | undefined;
   /**
-   * Members that rejected a transfer because they are shutting down. A member is removed when its link drops or
-   * reconnects.
+   * Members that rejected a leadership transfer because they are shutting down. A member is removed from this set
+   * when its link drops or reconnects.
    */
   readonly leaving: Set<BrokerId>;
   readonly reads: WaitingReads;
@@ -106,25 +110,34 @@ export interface RaftState {
   /** The leader of `term`, if known. */
   leader: BrokerId | undefined;
   /**
-   * Highest term whose leader is known to have stepped down. Delayed appends from that term do not restore trust in
-   * the leader.
+   * Highest term whose leader is known to have stepped down. A delayed AppendEntries request from that term does
+   * not prove that the sender is still the leader.
    */
   endedTerm: Term;
   /** Other brokers whose links are up, including brokers that are not members of the group. */
   readonly alive: Set<BrokerId>;
-  /** Time at which to start a campaign or abandon the current one. Infinity if no election timer is set. */
+  /**
+   * Election timer deadline. When the timer expires, the replica starts an election or abandons the current
+   * election. Infinity if the timer is not set.
+   */
   electionDeadlineMs: number;
-  /** The candidate that received this replica's last vote or pre-vote and may still win, if any. */
+  /**
+   * The candidate that last received this replica's vote or pre-vote. Undefined if there is no such candidate or it
+   * can no longer win.
+   */
   awaited: BrokerId | undefined;
-  /** Number of consecutive failed campaigns, which determines the backoff. */
+  /** Number of consecutive failed elections. This count determines the election backoff. */
   failedCampaigns: number;
   campaign: Campaign | undefined;
   leadership: Leadership | undefined;
   /** The most recent resignation of this replica. */
   resignation: Resignation | undefined;
-  /** A partially received snapshot. It is retained across disconnects so that the transfer can resume. */
+  /**
+   * A partially received snapshot. The received chunks are retained across disconnects so that the transfer can
+   * resume.
+   */
   incomingSnapshot: SnapshotAssembler | undefined;
-  /** The replica that recently lost leadership. It ranks last in the preference order until `untilMs`. */
+  /** The replica that recently lost leadership. That replica has the lowest election priority until `untilMs`. */
   deposed: { readonly id: BrokerId; readonly untilMs: number } | undefined;
   /** Whether the hard state has changed since the last `Ready`. */
   hardStateDirty: boolean;
@@ -142,7 +155,7 @@ export interface RaftState {
   rejectedReads: ReadId[];
 }
 
-/** Returns whether the replica has never written to disk, and so has never voted or led. */
+/** Returns whether the replica has never written to disk. Such a replica has never voted or been the leader. */
 export function isUnwritten({ isFirstTerm, writeSequence }: RaftState): boolean {
   return isFirstTerm && writeSequence === 0;
 }
@@ -152,7 +165,10 @@ export function votersOf(state: RaftState): readonly BrokerId[] {
   return state.log.membership.voters;
 }
 
-/** Returns whether this replica is a voter that is allowed to vote. Learners and non-members never campaign. */
+/**
+ * Returns whether this replica is in the voter set and `canVote` is true. Learners and non-members never start an
+ * election.
+ */
 export function isVoter(state: RaftState): boolean {
   return canVote(state) && votersOf(state).includes(state.config.id);
 }
@@ -163,8 +179,8 @@ export function mayCampaign(state: RaftState): boolean {
 }
 
 /**
- * Returns whether the log has reached `votesFrom`. Before that, the replica may be missing entries that it once
- * acknowledged.
+ * Returns whether this replica may vote, which requires its log to have reached `votesFrom`. A shorter log may be
+ * missing entries that the replica previously acknowledged.
  */
 export function canVote({ config, log }: RaftState): boolean {
   return log.lastIndex >= (config.votesFrom ?? 0);
@@ -235,9 +251,11 @@ function followLeader(state: RaftState, nowMs: number, leader: BrokerId): void {
 }
 
 /**
- * Sets a follower's election timer after contact with the leader. No timer is needed if the link is up, because
- * losing the link triggers an election. If the link is down or the leader's term has ended, the timer is
- * `unconfirmedLeaderMs`, so that a missed event cannot leave the group without a leader forever (B31).
+ * Resets a follower's election timer after contact with the leader.
+ *
+ * No timer is needed while the link to the leader is up, because losing the link triggers an election. If the link
+ * is down or the leader has stepped down, the timer is set to `unconfirmedLeaderMs`. This timeout ensures that an
+ * election still happens if an event is missed (B31).
  */
 export function watchLeader(state: RaftState, nowMs: number, leader: BrokerId): void {
   const { unconfirmedLeaderMs } = state.config.tuning;
@@ -250,8 +268,8 @@ export function isTrusted(state: RaftState, leader: BrokerId): boolean {
 }
 
 /**
- * Records that `leader` has stepped down from `term`. A follower that was following it, or waiting for it to win,
- * schedules a campaign.
+ * Records that `leader` has stepped down in `term`. Schedules an election if this replica was following `leader` or
+ * waiting for `leader` to win.
  */
 export function endLeadership(state: RaftState, nowMs: number, leader: BrokerId, term: Term): void {
   if (term > state.endedTerm) state.endedTerm = term;
@@ -262,7 +280,10 @@ export function endLeadership(state: RaftState, nowMs: number, leader: BrokerId,
   } else clearLeader(state, nowMs);
 }
 
-/** Clears the current leader and schedules a campaign, for example because its link failed or it resigned. */
+/**
+ * Clears the current leader and schedules an election. Called, for example, when the link to the leader fails or
+ * the leader resigns.
+ */
 export function clearLeader(state: RaftState, nowMs: number): void {
   if (state.role !== 'follower' || state.leader === undefined) return;
   recordDeposed(state, nowMs, state.leader);
@@ -270,18 +291,21 @@ export function clearLeader(state: RaftState, nowMs: number): void {
   scheduleCampaign(state, nowMs);
 }
 
-/** Records that a replica lost leadership, so that it ranks last until its cool-down expires. */
+/**
+ * Records that a replica lost leadership. That replica has the lowest election priority until its cool-down
+ * expires.
+ */
 export function recordDeposed(state: RaftState, nowMs: number, id: BrokerId): void {
   state.deposed = { id, untilMs: nowMs + state.config.tuning.deposedCooldownMs };
 }
 
 /**
- * Schedules the next campaign. The most preferred live voter campaigns immediately, and each later voter waits
- * another `rankDelayMs`. The first failed campaign adds only jitter, because other voters may have detected the
- * leader's failure slightly later. Further failures back off exponentially.
+ * Sets the election timer. The most preferred live voter starts an election immediately, and each later voter waits
+ * an additional `rankDelayMs`. After the first failed election, only jitter is added, because other voters may have
+ * detected the leader's failure slightly later. Further failures use exponential backoff.
  *
- * No campaign is scheduled if this replica may not campaign or no quorum is reachable. `linkUp` schedules it when a
- * peer returns.
+ * The timer is not set if this replica may not campaign or no quorum is reachable. `linkUp` sets the timer when a
+ * peer reconnects.
  */
 export function scheduleCampaign(state: RaftState, nowMs: number): void {
   state.awaited = undefined;
@@ -300,9 +324,11 @@ export function scheduleCampaign(state: RaftState, nowMs: number): void {
 }
 
 /**
- * Schedules the first campaign of a replica that starts without a known leader. In a new group, the preferred
- * leader campaigns immediately, and the others wait a full election timeout if it is alive. Otherwise, the replica
- * waits `leaderDiscoveryMs` to hear from an existing leader.
+ * Sets the initial election timer of a replica that starts without a known leader.
+ *
+ * In a new Raft group, the preferred leader starts an election immediately. The other voters wait a full election
+ * timeout if the preferred leader is alive. In all other cases, the replica waits `leaderDiscoveryMs` to hear from
+ * an existing leader.
  */
 export function scheduleFirstCampaign(state: RaftState, nowMs: number): void {
   scheduleCampaign(state, nowMs);
@@ -315,7 +341,8 @@ export function scheduleFirstCampaign(state: RaftState, nowMs: number): void {
 }
 
 /**
- * Returns a voter's position among the live voters in order of preference. A recently deposed leader ranks last.
+ * Returns a voter's election rank, which is its position among the live voters in preference order. A recently
+ * deposed leader ranks last.
  */
 function rankOf(state: RaftState, nowMs: number, of: BrokerId): number {
   const { id } = state.config;

@@ -9,16 +9,16 @@ import { onInstallSnapshot, onSnapshotReply } from './snapshot.js';
 import { isUnwritten, mayCampaign, type RaftState } from './state.js';
 
 /**
- * Processes a message from any broker, because this replica's membership may be older than the sender's. Each
- * response handler counts only responses from members.
+ * Processes a Raft message. Messages from non-members are accepted, because the sender may have a newer membership
+ * than this replica. The response handlers count only responses from members.
  */
 export function step(state: RaftState, nowMs: number, message: Message): void {
   invariant(message.to === state.config.id, 'a message must be addressed to this replica', {
     to: message.to,
   });
   if (message.from === state.config.id) return;
-  // A response carries the term, so persist it first. A group with an initial leader starts in term 1 without
-  // writing it.
+  // Persist the term before sending a response that carries it. A Raft group with an initial leader starts in term
+  // 1 without having persisted that term.
   if (state.term > 0 && isUnwritten(state)) state.hardStateDirty = true;
   switch (message.kind) {
     case 'voteRequest':

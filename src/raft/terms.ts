@@ -2,7 +2,7 @@
 
 import { asLogIndex, type LogIndex, type Term } from './types.js';
 
-/** A run of consecutive entries with the same term. It ends where the next run starts. */
+/** A run of consecutive log entries with the same term. A run ends where the next run starts. */
 export interface TermRun {
   readonly term: Term;
   readonly first: LogIndex;
@@ -12,7 +12,10 @@ export interface TermRun {
 export interface RecoveredTerms {
   /** Returns the term of the entry at `index`, which must be in the log. */
   termAt(index: LogIndex): Term;
-  /** The term runs, in the format of `Terms.runs`. If absent, recovery calls `termAt` for every entry. */
+  /**
+   * The run-length encoded terms, in the format of `Terms.runs`. If omitted, recovery calls `termAt` for every
+   * entry.
+   */
   readonly termRuns?: readonly TermRun[];
 }
 
@@ -20,12 +23,18 @@ export class Terms {
   /** Runs in ascending index order. The first run starts at the base index of the log. */
   #runs: TermRun[];
 
-  /** @param index The base index of the log, whose entry has `term`. Both are 0 if the log was never compacted. */
+  /**
+   * @param index The base index of the log. `term` is the term of the entry at that index. `index` and `term` are 0
+   * if the log was never compacted.
+   */
   constructor(index: LogIndex, term: Term) {
     this.#runs = [{ term, first: index }];
   }
 
-  /** Loads the terms up to `last` from a recovered log that has the same base index. */
+  /**
+   * Loads the terms of the entries up to `last` from a recovered log. The recovered log must have the same base
+   * index as this instance.
+   */
   recover(log: RecoveredTerms, last: LogIndex): void {
     if (log.termRuns !== undefined) {
       this.#runs = [...log.termRuns];
@@ -69,8 +78,8 @@ export class Terms {
   }
 
   /**
-   * Returns the highest index at or below `index` whose term is at most `term`. If there is none, returns an index
-   * before the first entry.
+   * Searches backward from `index` and returns the index of the first entry found with a term of at most `term`. If
+   * no entry matches, returns an index before the start of the log.
    */
   lastNotAbove(index: LogIndex, term: Term): LogIndex {
     let candidate: number = index;

@@ -1,8 +1,9 @@
 /**
- * Leadership transfer (Ongaro's thesis, section 3.10), in two phases. First, the target catches up while the leader
- * still accepts writes. Then the leader blocks writes for at most `maxBlockMs`, and sends TimeoutNow when the
- * target has the whole log. If either phase times out, the leader aborts the transfer and unblocks writes (B22,
- * B23).
+ * Leadership transfer (Ongaro's thesis, section 3.10). A transfer has two phases:
+ * 1. The target catches up while the leader still accepts writes.
+ * 2. The leader blocks writes for at most `maxBlockMs`, and sends TimeoutNow when the target has the whole log.
+ *
+ * If either phase times out, the leader aborts the transfer and unblocks writes (B22, B23).
  */
 
 import { type RaftState, type Transfer, votersOf } from './state.js';
@@ -71,9 +72,10 @@ export function expireTransfer(state: RaftState, nowMs: number): void {
 }
 
 /**
- * Aborts the transfer immediately because the target rejected TimeoutNow in `term`.
+ * Aborts the leadership transfer immediately because the target rejected TimeoutNow in `term`.
  *
- * @param isLeaving Whether the target's broker is shutting down. If so, it is excluded from later transfers.
+ * @param isLeaving Whether the target's broker is shutting down. If so, the target is excluded from later
+ * transfers.
  */
 export function transferRejected(state: RaftState, target: BrokerId, term: Term, isLeaving: boolean): void {
   const { leadership } = state;
@@ -82,7 +84,10 @@ export function transferRejected(state: RaftState, target: BrokerId, term: Term,
   if (leadership.transfer?.target === target) leadership.transfer = undefined;
 }
 
-/** Returns whether a broker can be a transfer target: another live voter that is not shutting down. */
+/**
+ * Returns whether a broker can be the target of a leadership transfer. The target must be a live voter other than
+ * this replica, and must not be shutting down.
+ */
 function isEligibleTarget(state: RaftState, id: BrokerId): boolean {
   if (id === state.config.id || state.leadership?.leaving.has(id) === true) return false;
   return votersOf(state).includes(id) && state.alive.has(id);
@@ -101,8 +106,11 @@ function sendTimeoutNow(state: RaftState, nowMs: number, transfer: Transfer): vo
 }
 
 /**
- * Returns the best live follower for a leadership transfer. The criteria, in order, are: has all committed entries,
- * was not recently deposed, has the highest match index, and comes first in the preference order.
+ * Returns the best live follower for a leadership transfer. Followers are compared by these criteria, in order:
+ * 1. The follower has all committed entries.
+ * 2. The follower was not recently deposed.
+ * 3. The follower has the highest match index.
+ * 4. The follower comes first in the preference order.
  */
 export function bestFollower(state: RaftState, nowMs: number): BrokerId | undefined {
   const { deposed, log, leadership } = state;

@@ -38,8 +38,8 @@ export function asRaftGroupId(value: number): RaftGroupId {
 }
 
 /**
- * Payload types of log entries. Raft interprets only `NOOP` and `MEMBERSHIP`. The state machines interpret the
- * others.
+ * Payload types of log entries. Raft interprets only `NOOP` and `MEMBERSHIP`. The state machines interpret all
+ * other types.
  */
 export const ENTRY_KIND = {
   /** An empty entry that a leader appends at the start of its term (Raft section 8). */
@@ -52,7 +52,7 @@ export const ENTRY_KIND = {
   CLUSTER_COMMAND: 3,
   /** A new membership of the Raft group (membership.ts). */
   MEMBERSHIP: 4,
-  /** Deletes the records of a partition below an offset. */
+  /** A command that deletes a partition's records below a given offset (DeleteRecords). */
   DELETE_RECORDS: 5,
 } as const;
 
@@ -67,7 +67,7 @@ export interface Entry {
   readonly payload: Uint8Array;
 }
 
-/** Reason for a leader to step down without having seen a later term. */
+/** Reason why a leader stepped down voluntarily, without having seen a higher term. */
 export type ResignationCause = 'DISK_STALLED' | 'QUORUM_LOST' | 'REASSIGNED';
 
 /** The term, cause and time of a leader's resignation. */
@@ -77,14 +77,17 @@ export interface Resignation {
   readonly atMs: number;
 }
 
-/** State that must be durable before any message that depends on it is sent (Raft figure 2, "persistent state"). */
+/**
+ * Raft persistent state (Raft figure 2). A message that depends on this state is sent only after the state is
+ * durable.
+ */
 export interface HardState {
   readonly term: Term;
   /** The broker that this replica voted for in `term`, if any. */
   readonly votedFor: BrokerId | undefined;
   /**
-   * Highest index known to be committed, used as a hint after a restart. It never exceeds the last log index, and
-   * it covers a newly committed membership within one write.
+   * The persisted commit index, used as a hint after a restart. It never exceeds the last log index. When a
+   * membership change commits, this index covers that change within one write.
    */
   readonly commit: LogIndex;
 }

@@ -1,22 +1,22 @@
 /**
- * Describes stored or received data in a format that this release does not support because a later release wrote
- * it. Such data is not corrupt, so it must not be truncated or treated as an invariant violation.
+ * Describes stored or received data that a later release wrote in a format unknown to this release. Such data is
+ * not corrupt, so it must not be truncated or treated as an invariant violation.
  */
 
 /**
- * An unsupported format. The fields are inserted into error messages that say that `what` has `found` and that this
- * release supports `known`.
+ * Details of an unsupported format, for use in error messages. `what` is the kind of data, `found` is its format,
+ * and `known` is the format that this release supports.
  */
 export interface UnsupportedFormat {
-  /** The kind of data, with an article, such as "a cluster command". */
+  /** The kind of data, as a noun phrase for an error message, such as "a cluster command". */
   readonly what: string;
   readonly found: string;
   readonly known: string;
 }
 
 /**
- * Compares the format version `found`, which is undefined if missing, with the supported version `known`. Returns
- * undefined if they match.
+ * Checks that the format version `found` equals the supported version `known`. Returns undefined on a match, and a
+ * description of the mismatch otherwise. `found` is undefined if the data has no version.
  */
 export function checkFormatVersion(
   what: string,

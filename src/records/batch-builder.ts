@@ -1,4 +1,4 @@
-/** Builds a Kafka v2 record batch incrementally, directly in the buffer that will be sent. */
+/** Builds a Kafka v2 record batch incrementally. Records are encoded directly into the output buffer. */
 
 import { invariant } from '../base/invariant.js';
 import { BATCH_HEADER_BYTES, type BatchProducer, NO_PRODUCER } from './batch-header.js';
@@ -36,7 +36,9 @@ export class BatchBuilder {
   #baseTimestampMs = -1;
   #maxTimestampMs = -1;
 
-  /** The limits do not apply to the first record, which may be larger than `bytesMax`. */
+  /**
+   * The size and record count limits do not apply to the first record, so a single record may exceed `bytesMax`.
+   */
   constructor(bytesMax: number, recordsMax: number, allocator = UNPOOLED_ALLOCATOR) {
     this.#bytesMax = bytesMax;
     this.#recordsMax = recordsMax;
@@ -59,8 +61,8 @@ export class BatchBuilder {
   }
 
   /**
-   * Appends `record`, whose timestamp must be at least -1. Returns false and leaves the batch unchanged if the
-   * record does not fit.
+   * Appends `record` to the batch. Returns false and leaves the batch unchanged if the record does not fit. The
+   * record's timestamp must be at least -1.
    */
   tryAppend(record: LogRecord): boolean {
     const { timestampMs } = record;
@@ -81,11 +83,11 @@ export class BatchBuilder {
   }
 
   /**
-   * Writes the header and returns the batch, with base offset 0. If `compressed` is given, its body replaces the
-   * records.
+   * Writes the header and returns the batch, with base offset 0. If `compressed` is given, the batch contains the
+   * compressed body instead of the uncompressed records.
    *
-   * Can be called again to assign another producer sequence number. Without `compressed`, each call returns the
-   * same buffer.
+   * This method can be called again to assign a different producer sequence number. Without `compressed`, each call
+   * returns the same buffer.
    */
   finish(
     producer: BatchProducer = NO_PRODUCER,

@@ -20,13 +20,14 @@ import { readVarint } from './varint.js';
 const NO_HEADERS: readonly LogRecordHeader[] = [];
 
 /**
- * Decodes up to `maxRecords` records of `batch`, starting at `fromOffset` (inclusive). Defaults to all records.
- * Keys and values are views into `batch`, not copies.
+ * Decodes up to `maxRecords` records of `batch`, starting at `fromOffset` (inclusive). By default, decodes all
+ * records. Keys and values are zero-copy views into `batch`.
  *
  * The batch must have passed `validateRecordBatch`, because the checksum is not verified again.
  *
- * @throws BellwetherError CORRUPT_RECORD_BATCH if the batch is malformed, or UNSUPPORTED_RECORD_BATCH if it has
- * another format version, is compressed or contains control records.
+ * @throws BellwetherError CORRUPT_RECORD_BATCH if the batch is malformed.
+ * @throws BellwetherError UNSUPPORTED_RECORD_BATCH if the batch is compressed, contains control records or is not
+ * in format v2.
  */
 export function decodeRecordBatch(
   batch: Uint8Array,

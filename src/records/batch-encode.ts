@@ -33,7 +33,8 @@ const NONE = -1;
  * Encodes one or more records as an uncompressed batch with base offset 0 and leader epoch -1. Timestamps must be
  * integers of at least -1. Each payload is copied once, into a buffer of the exact size.
  *
- * @param producer ID, epoch and sequence number of an idempotent producer. See `writeProducer` for their ranges.
+ * @param producer ID, epoch and sequence number of an idempotent producer. See `writeProducer` for the valid
+ * ranges.
  */
 export function encodeRecordBatch(
   records: readonly LogRecord[],
@@ -73,8 +74,8 @@ export function encodeRecordBatch(
 }
 
 /**
- * Sets the producer fields of a batch in place and recomputes the checksum, for example to retry it in a later
- * epoch. See `writeProducer` for the valid ranges.
+ * Sets the producer ID, epoch and base sequence of a batch in place, and recomputes the checksum. Used, for
+ * example, to retry a batch with a new producer epoch. See `writeProducer` for the valid ranges.
  */
 export function stampProducer(batch: Uint8Array, producer: BatchProducer): void {
   const { id, epoch, baseSequence } = producer;
@@ -99,7 +100,10 @@ export function stampMaxTimestamp(batch: Uint8Array, maxTimestampMs: number): vo
   view.setUint32(BATCH_FIELD.CRC, crc32c(batch, BATCH_CRC_START));
 }
 
-/** Marks the batch as `LogAppendTime` with timestamp `nowMs`, in place, and recomputes the checksum. */
+/**
+ * Sets the batch's timestamp type to `LogAppendTime` and its timestamp to `nowMs`. Modifies the batch in place and
+ * recomputes the checksum.
+ */
 export function stampAppendTime(batch: Uint8Array, nowMs: number): void {
   const view = viewOf(batch);
   const attributes = view.getInt16(BATCH_FIELD.ATTRIBUTES);
@@ -171,7 +175,9 @@ export interface BatchHeaderFields {
   readonly attributes?: number;
 }
 
-/** Writes the batch header, except for the producer fields and the checksum, which `stampProducer` writes. */
+/**
+ * Writes the batch header, except for the producer fields and the checksum. `stampProducer` writes those fields.
+ */
 export function writeBatchHeader(
   batch: Uint8Array,
   { recordCount, baseTimestampMs, maxTimestampMs, attributes = 0 }: BatchHeaderFields,

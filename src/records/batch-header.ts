@@ -26,7 +26,10 @@ import { asOffset, type Offset } from './offset.js';
 
 export const BATCH_HEADER_BYTES = 61;
 
-/** Size of the base offset and batch length fields, which the batch length excludes. */
+/**
+ * Combined size of the base offset and batch length fields (Kafka's `LOG_OVERHEAD`). The batch length does not
+ * include these bytes.
+ */
 export const BATCH_LENGTH_OVERHEAD_BYTES = 12;
 
 /** The only supported record batch format version. */
@@ -63,11 +66,14 @@ export const BATCH_ATTRIBUTE = {
 
 /** The parsed fields of a batch header. The values are not validated. */
 export interface BatchHeader {
-  /** Offset of the first record. Arbitrary until the leader assigns it. */
+  /** Offset of the first record. The value is arbitrary until the leader assigns offsets. */
   readonly baseOffset: Offset;
   /** Total batch size in bytes, derived from the length field. */
   readonly sizeBytes: number;
-  /** Term of the leader that appended the batch, or -1 before it is appended. */
+  /**
+   * Partition leader epoch, which is the Raft term of the leader that appended the batch. The value is -1 until the
+   * batch is appended.
+   */
   readonly leaderEpoch: number;
   readonly magic: number;
   /** CRC-32C as an unsigned integer. */
@@ -78,14 +84,17 @@ export interface BatchHeader {
   readonly lastOffsetDelta: number;
   readonly baseTimestampMs: number;
   readonly maxTimestampMs: number;
-  /** Producer ID. Like the timestamps, this int64 is exact only up to a magnitude of 2^53. */
+  /**
+   * Producer ID. This int64 is stored as a JavaScript number, so it is exact only up to 2^53. The same limit
+   * applies to the timestamps.
+   */
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly baseSequence: number;
   readonly recordCount: number;
 }
 
-/** Returns the first offset after a batch. Log compaction does not change it. */
+/** Returns the end offset of a batch (last offset + 1). Log compaction does not change the end offset. */
 export function endOffsetOf({
   baseOffset,
   lastOffsetDelta,
@@ -138,8 +147,8 @@ export function readBatchHeader(batch: Uint8Array): BatchHeader {
 }
 
 /**
- * Writes the producer ID, epoch and base sequence in place. They must be non-negative and fit in 53, 15 and 31 bits
- * respectively. The caller must recompute the checksum afterwards.
+ * Writes the producer ID, epoch and base sequence in place. The values must be non-negative. The ID must fit in 53
+ * bits, the epoch in 15 bits and the sequence in 31 bits. The caller must recompute the checksum afterwards.
  */
 export function writeProducer(view: DataView, { id, epoch, baseSequence }: BatchProducer): void {
   writeInt64(view, BATCH_FIELD.PRODUCER_ID, id);
@@ -148,8 +157,8 @@ export function writeProducer(view: DataView, { id, epoch, baseSequence }: Batch
 }
 
 /**
- * Returns whether the batch uses `LogAppendTime`, in which case the header's maximum timestamp overrides the record
- * timestamps.
+ * Returns whether the batch's timestamp type is `LogAppendTime`. With that type, the maximum timestamp in the
+ * header overrides the record timestamps.
  */
 export function hasLogAppendTime({ attributes }: Pick<BatchHeader, 'attributes'>): boolean {
   return (attributes & BATCH_ATTRIBUTE.LOG_APPEND_TIME) !== 0;
@@ -183,7 +192,10 @@ export function writeInt64(view: DataView, position: number, value: number): voi
   view.setUint32(position + 4, value >>> 0);
 }
 
-/** Reads an int64 as a number. A value beyond 2^53 is rounded, but never to a safe integer. */
+/**
+ * Reads an int64 as a number. A value beyond 2^53 loses precision, and the caller can detect this with
+ * `Number.isSafeInteger`.
+ */
 function readInt64(view: DataView, position: number): number {
   return view.getInt32(position) * 2 ** 32 + view.getUint32(position + 4);
 }

@@ -59,8 +59,9 @@ export function concatSpans(records: Uint8Array, spans: readonly RecordSpan[]): 
 }
 
 /**
- * Encodes records, which must be in offset order, as batches without internal offset gaps. Clients of the first
- * release need this, because they derive offsets by counting from the base offset.
+ * Encodes records as batches with contiguous offsets, starting a new batch at each offset gap. The records must be
+ * in offset order. Clients from the first release require contiguous offsets, because they compute each offset by
+ * counting from the base offset.
  */
 export function denseBatches(records: readonly StoredRecord[], leaderEpoch: number): Uint8Array[] {
   const runs: { readonly baseOffset: Offset; readonly records: StoredRecord[] }[] = [];

@@ -18,12 +18,12 @@ export interface TimedOffset {
 }
 
 /**
- * Returns the first record at or after `fromOffset` whose timestamp is at least `timestampMs`, or undefined if
- * there is none. `batch` must have passed `validateRecordBatch`.
+ * Returns the first record with an offset of at least `fromOffset` and a timestamp of at least `timestampMs`.
+ * Returns undefined if no record matches. `batch` must have passed `validateRecordBatch`.
  *
- * Does not decompress. If the maximum timestamp of a compressed batch matches, returns its first offset at or after
- * `fromOffset`, so that a consumer starting there misses no records. Use `firstDecompressedAtTime` for an exact
- * result.
+ * Compressed batches are not decompressed, so their result is approximate. If the batch's maximum timestamp is at
+ * least `timestampMs`, the result is the batch's first offset at or after `fromOffset`. A consumer that starts at
+ * that offset misses no records. Use `firstDecompressedAtTime` for an exact result.
  */
 export function firstRecordAtTime(
   batch: Uint8Array,
@@ -45,8 +45,8 @@ export function firstRecordAtTime(
 }
 
 /**
- * Returns the first record of a compressed batch at or after `fromOffset` whose timestamp is at least
- * `timestampMs`. `records` is the decompressed body.
+ * Searches a compressed batch for the first record with an offset of at least `fromOffset` and a timestamp of at
+ * least `timestampMs`. `records` is the decompressed body of the batch.
  *
  * @throws MalformedBytesError if the records are malformed. Earlier releases stored compressed batches without
  * validating them.

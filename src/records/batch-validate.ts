@@ -16,8 +16,8 @@ import { NULL_SIZE, RecordWalk } from './record-walk.js';
 const CODEC_MAX = 4;
 
 /**
- * Maximum number of record headers per batch, equal to the number that fits in 1 MiB uncompressed. A compressed
- * batch could hold so many more that validating them would stall the broker.
+ * Maximum number of record headers per batch. This many headers fit in an uncompressed 1 MiB batch. Without the
+ * limit, validating the headers of a highly compressed batch could block the event loop.
  */
 const HEADERS_MAX = 2 ** 19;
 
@@ -34,7 +34,7 @@ export interface RecordBatchLimits {
 }
 
 /**
- * A validation failure. `reason` is an error table reason, and `metadata` holds the values that caused the failure.
+ * A validation failure. `reason` is an error reason from the error table, and `metadata` holds the invalid values.
  */
 export interface RecordBatchRejection {
   readonly ok: false;
@@ -46,7 +46,10 @@ export interface RecordBatchRejection {
 /** The result of successfully validating the records of a batch. */
 export interface ValidatedRecords {
   readonly ok: true;
-  /** The highest record timestamp, or -1 if there is none. It can differ from the value in the batch header. */
+  /**
+   * The highest record timestamp, or -1 if no record has a timestamp. This value can differ from the maximum
+   * timestamp in the batch header.
+   */
   readonly maxTimestampMs: number;
 }
 
@@ -92,8 +95,8 @@ export function validateRecordBatch(batch: Uint8Array, limits: RecordBatchLimits
 }
 
 /**
- * Checks the magic byte, length and checksum. The magic byte comes first because the other field positions depend
- * on it.
+ * Checks the magic byte, length and checksum. The magic byte is checked first because it determines the positions
+ * of the other fields.
  */
 function checkEnvelope(batch: Uint8Array, header: BatchHeader): RecordBatchRejection | undefined {
   if (header.magic !== BATCH_MAGIC) {
@@ -171,7 +174,10 @@ function checkTimestamps(header: BatchHeader): RecordBatchRejection | undefined 
   });
 }
 
-/** Validates that `records`, from byte `start` to the end, contains exactly the records that `header` declares. */
+/**
+ * Validates the records of a batch against `header`. The bytes of `records` from `start` to the end must contain
+ * exactly the declared records.
+ */
 export function validateRecords(
   records: Uint8Array,
   header: BatchHeader,

@@ -2,7 +2,7 @@
 
 /** Thrown when input bytes do not match the expected format. */
 export class MalformedBytesError extends Error {
-  /** Byte position at which the error was detected. */
+  /** Byte position of the error in the input. */
   readonly position: number;
 
   constructor(problem: string, position: number) {

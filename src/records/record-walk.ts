@@ -15,9 +15,9 @@ import { readVarint, readVarlong } from './varint.js';
 export const NULL_SIZE = -1;
 
 /**
- * A cursor over the records of a batch. Its fields describe the most recently read record, and positions are byte
- * offsets into the buffer. All methods throw `MalformedBytesError` if a record is malformed or extends past the
- * buffer.
+ * A cursor over the records of a batch. The cursor's fields describe the most recently read record. Positions are
+ * byte offsets into the buffer. All methods throw `MalformedBytesError` if a record is malformed or extends past
+ * the end of the buffer.
  */
 export class RecordWalk {
   timestampDeltaMs = 0;
@@ -45,7 +45,7 @@ export class RecordWalk {
     return this.#cursor.remainingBytes;
   }
 
-  /** Reads the next record and checks all of its lengths. */
+  /** Reads the next record and validates all of its length fields. */
   next(): void {
     this.begin();
     this.end();
@@ -71,7 +71,7 @@ export class RecordWalk {
     if (this.headerCount < 0) throw new MalformedBytesError('negative header count', cursor.position);
   }
 
-  /** Validates the current record's headers and checks that the record ends after them. */
+  /** Validates the current record's headers and checks that no bytes remain in the record after the last header. */
   end(): void {
     const cursor = this.#cursor;
     for (let nth = 0; nth < this.headerCount; nth++) {

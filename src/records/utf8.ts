@@ -1,4 +1,6 @@
-/** UTF-8 encoding and decoding for the pure modules, which cannot use `TextEncoder` or `TextDecoder`. */
+/**
+ * UTF-8 encoding and decoding for platform-independent modules, which cannot use `TextEncoder` or `TextDecoder`.
+ */
 
 const REPLACEMENT = 0xfffd;
 
@@ -107,8 +109,8 @@ function followingBytes(lead: number): number {
 }
 
 /**
- * Returns whether `byte` is valid as continuation byte `nth` after `lead`. Rejects overlong encodings, surrogates
- * and code points above U+10FFFF.
+ * Returns whether `byte` is a valid UTF-8 continuation byte at position `nth` after the lead byte `lead`. Rejects
+ * overlong encodings, surrogates and code points above U+10FFFF.
  */
 function continues(lead: number, nth: number, byte: number): boolean {
   if (nth > 0) return byte >= 0x80 && byte <= 0xbf;

@@ -19,8 +19,8 @@ const VARLONG_BYTES_MAX = 8;
 const INT32_MIN = -2_147_483_648;
 
 /**
- * Returns the encoded size of a safe integer as a varlong, from 1 to 8 bytes. A varint of the same value has the
- * same size.
+ * Returns the number of bytes (1 to 8) needed to encode a safe integer as a varlong. A varint of the same value has
+ * the same size.
  */
 export function varlongSize(value: number): number {
   let magnitude = value < 0 ? -value - 1 : value;
@@ -31,7 +31,7 @@ export function varlongSize(value: number): number {
   return sizeBytes;
 }
 
-/** Returns the encoded size of an int32 as a varint, from 1 to 5 bytes. */
+/** Returns the number of bytes (1 to 5) needed to encode an int32 as a varint. */
 export function varintSize(value: number): number {
   const zigzag = ((value << 1) ^ (value >> 31)) >>> 0;
   return zigzag < 0x80 ? 1 : zigzag < 0x4000 ? 2 : zigzag < 0x20_0000 ? 3 : zigzag < 0x1000_0000 ? 4 : 5;

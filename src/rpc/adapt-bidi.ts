@@ -7,42 +7,45 @@ import { checkRequest } from './bounded-request.js';
 import { callerOf, checkListener, type GrpcCaller } from './caller.js';
 
 /**
- * The server side of a bidirectional stream.
+ * The server side of a bidirectional gRPC stream.
  *
- * The client finishes with a half-close, after which the server can still send responses until it calls `close()`.
- * Either side can abort the stream with an error.
+ * The client half-closes the stream when it has finished sending. The server can still send responses until it
+ * calls `close()`. Either side can abort the stream with an error.
  */
 export interface BidiStream<Req, Res> {
   readonly caller: GrpcCaller;
   /**
-   * Sets the single message listener. Until it is set, neither messages nor a half-close are delivered, and flow
-   * control blocks the client.
+   * Sets the stream's only message listener. No messages and no half-close are delivered until the listener is set.
+   * In the meantime, flow control applies backpressure to the client.
    */
   onMessage(listener: (message: Req) => void): void;
   /**
-   * Sets the single listener for the end of the stream. The listener is called exactly once, even if the stream has
-   * already ended. The error is undefined if the client half-closed or the server closed without an error. It is
-   * CONNECTION_LOST if the client cancelled or disconnected, in which case nothing more can be sent.
+   * Sets the stream's only close listener. The listener is called exactly once, even if the stream has already
+   * ended.
+   *
+   * The listener's error is undefined if the client half-closed the stream or the server closed it normally. The
+   * error is CONNECTION_LOST if the client cancelled or disconnected. No more messages can be sent after
+   * CONNECTION_LOST.
    */
   onClosed(listener: (error: BellwetherError | undefined) => void): void;
   /**
-   * Queues a message of `sizeBytes` bytes. Returns false if the stream is closed. This call itself closes the
-   * stream if the client reads so slowly that the send buffer would exceed `sendBufferBytesMax`.
+   * Queues a message of `sizeBytes` bytes. Returns false if the stream is closed. If the message would make the
+   * send buffer exceed `sendBufferBytesMax`, closes the stream because the client is reading too slowly.
    */
   send(message: Res, sizeBytes: number): boolean;
   /** Returns the number of queued bytes that have not been written to the connection. */
   bufferedBytes(): number;
   /**
-   * Sets the single listener that is called when a message has been written to the connection, freeing buffer
-   * space.
+   * Sets the stream's only sent listener. The listener is called each time a message leaves the send buffer and is
+   * written to the connection.
    */
   onSent(listener: () => void): void;
-  /** Stops delivering messages until `resume()` is called, which applies backpressure to the client. */
+  /** Pauses message delivery until `resume()` is called. Pausing applies backpressure to the client. */
   pause(): void;
   resume(): void;
   /**
-   * Closes the stream with status OK or the given error, after the queued messages. Subsequent calls have no
-   * effect.
+   * Sends the queued messages and then closes the stream with status OK or the given error. Subsequent calls have
+   * no effect.
    */
   close(error?: BellwetherError): void;
 }
@@ -95,11 +98,12 @@ class ServerStream<Req, Res> implements BidiStream<Req, Res> {
       this.#end(undefined);
     });
     // After a cancellation, grpc-js calls no write callback and emits no 'drain' event (grpc-node #2385), so
-    // 'cancelled' is the only notification. It is also emitted after a normal close, when `#end` has no effect.
+    // 'cancelled' is the only notification. grpc-js also emits 'cancelled' after a normal close. In that case,
+    // `#end` has no effect.
     call.on('cancelled', () => {
       this.#onDisconnected('the client cancelled the stream or its connection was lost');
     });
-    // An 'error' event without a listener would crash the process, and `close()` emits one intentionally.
+    // `close()` intentionally emits an 'error' event, which would crash the process without a listener.
     call.on('error', (error: Error) => {
       if (!this.#closed) this.#onDisconnected(error.message);
     });
@@ -196,7 +200,7 @@ class ServerStream<Req, Res> implements BidiStream<Req, Res> {
 function sendBufferExceeded(bufferedBytes: number, sizeBytes: number, maxBytes: number): BellwetherError {
   return new BellwetherError(
     'CONNECTION_LOST',
-    `the client is reading too slowly: ${String(bufferedBytes)} bytes are buffered, and ${String(sizeBytes)} more would exceed the send buffer limit of ${String(maxBytes)}`,
+    `the client is reading too slowly: ${String(bufferedBytes)} bytes are buffered, and adding ${String(sizeBytes)} bytes would exceed the send buffer limit of ${String(maxBytes)}`,
     {
       metadata: {
         buffered_bytes: String(bufferedBytes),

@@ -6,24 +6,26 @@ import { type AdapterOptions, statusOf, toClientError } from './adapt.js';
 import { checkRequest } from './bounded-request.js';
 import { callerOf, checkListener, type GrpcCaller } from './caller.js';
 
-/** The server side of a response stream. It ends when the handler closes it or the client disconnects. */
+/**
+ * The server side of a server-streaming call. The stream ends when the handler closes it or the client disconnects.
+ */
 export interface ResponseStream<Res> {
   readonly caller: GrpcCaller;
   /** Whether the stream has ended for any reason. */
   readonly isClosed: boolean;
   /**
-   * Number of queued bytes that have not been written to the connection. The handler is responsible for limiting
-   * it.
+   * Number of queued bytes that have not been written to the connection. The handler must apply backpressure to
+   * keep this number bounded.
    */
   readonly bufferedBytes: number;
   /** Queues a message of `sizeBytes` bytes. Has no effect if the stream has ended. */
   send(message: Res, sizeBytes: number): void;
   /**
-   * Closes the stream with status OK or the given error, after the queued messages. Subsequent calls have no
-   * effect.
+   * Sends the queued messages and then closes the stream with status OK or the given error. Subsequent calls have
+   * no effect.
    */
   close(error?: BellwetherError): void;
-  /** Sets the listener that is called when a message has been written to the connection, freeing buffer space. */
+  /** Sets a listener that is called each time a message leaves the send buffer and is written to the connection. */
   onSent(listener: () => void): void;
   /** Sets the listener that is called once when the stream ends for any reason. */
   onClosed(listener: () => void): void;
@@ -70,7 +72,7 @@ class GrpcResponseStream<Req, Res> implements ResponseStream<Res> {
     call.on('cancelled', () => {
       this.#end();
     });
-    // An 'error' event without a listener would crash the process, and `close()` emits one intentionally.
+    // `close()` intentionally emits an 'error' event, which would crash the process without a listener.
     call.on('error', () => {
       this.#end();
     });

@@ -13,18 +13,19 @@ import { checkRequest } from './bounded-request.js';
 import { callerOf, type CallerOptions, checkListener, type GrpcCaller } from './caller.js';
 
 /**
- * How long before the client's deadline the broker times out a request, so that its error response arrives in time.
+ * Safety margin subtracted from the client's deadline. The broker times out a request this much earlier, so that
+ * the error response reaches the client in time.
  */
 const DEADLINE_MARGIN_MS = 20;
 
 /**
- * The methods of a generated `XServer` type without its index signature, so that a misspelled method name is a
+ * The methods of a generated `XServer` type. The index signature is removed so that a misspelled method name is a
  * compile error.
  */
 export type ServiceHandlers<S> = { [K in keyof S as string extends K ? never : K]: S[K] };
 
 /**
- * Callback for internal errors, that is, any error other than a `BellwetherError`. It should log the stack trace.
+ * Callback for internal errors (any error other than a `BellwetherError`). The callback should log the stack trace.
  */
 export type OnInternalError = (error: unknown) => void;
 
@@ -61,9 +62,9 @@ export function statusOf(error: BellwetherError, { mapError }: AdapterOptions): 
 /**
  * Adapts a unary method.
  *
- * The adapter responds at most once. It does not respond after a cancellation or after the deadline, when grpc-js
- * itself sends DEADLINE_EXCEEDED. A `BellwetherError` is sent with its details, and any other error is treated as
- * an internal error.
+ * The adapter responds at most once. It does not respond after a cancellation. It also does not respond after the
+ * deadline, because grpc-js sends DEADLINE_EXCEEDED itself. A `BellwetherError` is sent with its details, and any
+ * other error is treated as an internal error.
  */
 export function adaptUnary<Req, Res>(
   handler: UnaryHandler<Req, Res>,
@@ -72,7 +73,7 @@ export function adaptUnary<Req, Res>(
   return (call, callback) => {
     const cancellation = new AbortController();
     let responded = false;
-    // grpc-js emits 'cancelled' at the end of every call, even one that has received its response.
+    // grpc-js emits 'cancelled' at the end of every call, including calls that completed normally.
     call.on('cancelled', () => {
       if (!responded) cancellation.abort();
     });
@@ -116,9 +117,9 @@ async function invoke<Req, Res>(
 }
 
 /**
- * Returns the processing timeout for a call whose deadline is `remainingMs` away, capped at the maximum timeout.
- * The timeout is slightly shorter than the deadline, so that the client receives the broker's detailed error
- * instead of DEADLINE_EXCEEDED.
+ * Returns the processing timeout for a call, given the time remaining until the call's deadline. The result is
+ * capped at the maximum timeout. The timeout expires slightly before the deadline, so that the client receives the
+ * broker's detailed error instead of DEADLINE_EXCEEDED.
  */
 export function callTimeoutMs(remainingMs: number): number {
   if (remainingMs === Infinity) return LIMITS.defaultTimeoutMs;

@@ -3,8 +3,8 @@
 import type { Metadata } from '@grpc/grpc-js';
 
 /**
- * Returns the call's token, if any. A header without the Bearer prefix is returned unchanged, so authentication
- * rejects it unless it is a known token.
+ * Returns the call's bearer token, if any. If the header has no Bearer prefix, the whole header value is treated as
+ * the token.
  */
 export function bearerToken({ metadata }: { readonly metadata: Metadata }): { readonly token?: string } {
   const [header] = metadata.get('authorization');

@@ -1,6 +1,7 @@
 /**
- * Rejects requests that have too many fields before they are decoded. A maximum-size message can contain millions
- * of empty records or names. Decoding each into an object would block the event loop for seconds.
+ * Limits the number of protobuf fields in a request, and enforces the limit before decoding. A maximum-size message
+ * can contain millions of empty records or names. Decoding that many objects would block the event loop for
+ * seconds.
  */
 
 import type { MethodDefinition, ServiceDefinition } from '@grpc/grpc-js';
@@ -10,8 +11,8 @@ import { BellwetherError } from '../errors/bellwether-error.js';
 export const REQUEST_FIELDS_MAX = 250_000;
 
 /**
- * Request size above which fields are counted. A field takes at least two bytes, so smaller requests cannot exceed
- * the limit.
+ * Fields are counted only in requests larger than this size. A field takes at least two bytes, so smaller requests
+ * cannot exceed the field limit.
  */
 const COUNTED_BYTES_MIN = 2 * REQUEST_FIELDS_MAX;
 
@@ -35,14 +36,14 @@ export const REQUEST_NESTED_FIELDS: Readonly<Record<string, NestedFields>> = {
 };
 
 /**
- * Path prefix of the inter-broker methods. Their streams are exempt from the limit because one message can cover
- * thousands of Raft groups.
+ * Path prefix of the inter-broker methods. Inter-broker streams are exempt from the field limit because one message
+ * can cover thousands of Raft groups.
  */
 const INTER_BROKER_PATH_PREFIX = '/bellwether.raft.';
 
 const WIRE = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const;
 
-/** Returns a copy of a service definition that counts the fields of each request before decoding it. */
+/** Returns a copy of a gRPC service definition that enforces the field limit before decoding each request. */
 export function boundedService<S extends ServiceDefinition>(definition: S): S {
   const methods = Object.entries(definition).map(([name, method]) => [name, bounded(method)]);
   return Object.fromEntries(methods) as S;
@@ -73,14 +74,17 @@ function tooManyFields(): BellwetherError {
   );
 }
 
-/** Throws the `BellwetherError` that the deserializer returned in place of an oversized request. */
+/**
+ * Throws if the request exceeded the field limit. In that case, the deserializer returned a `BellwetherError`
+ * instead of a request.
+ */
 export function checkRequest(request: unknown): void {
   if (request instanceof BellwetherError) throw request;
 }
 
 /**
- * Counts the fields of a protobuf message, including those of the nested messages listed in `nested`. Stops when
- * the count exceeds `max`, or at malformed bytes, which the decoder rejects later.
+ * Counts the fields of a protobuf message, including the fields of the nested messages listed in `nested`. Stops
+ * when the count exceeds `max`. Also stops at malformed bytes, and leaves the error to the decoder.
  */
 function countFields(bytes: Uint8Array, max: number, nested: NestedFields = {}): number {
   let count = 0;

@@ -1,7 +1,7 @@
 /**
  * Limits the number of gRPC calls that start in one event loop iteration. A single socket read can deliver a
- * thousand calls. Starting all of them together would block the event loop long enough for other brokers to elect
- * new leaders.
+ * thousand calls. Starting them all at once would block the event loop and delay heartbeats, so other brokers would
+ * elect new leaders.
  */
 
 import type { ServerHttp2Stream } from 'node:http2';
@@ -9,13 +9,16 @@ import type { Server } from '@grpc/grpc-js';
 import { http2ServersOf } from './receive-window.js';
 
 /**
- * Maximum number of calls started per event loop iteration. Starting this many takes about 20 ms on a newly started
- * broker.
+ * Maximum number of calls started per event loop iteration. A newly started broker needs about 20 ms to start this
+ * many calls.
  */
 export const CALLS_PER_ITERATION_MAX = 48;
 
 class CallThrottle {
-  /** Queued calls, oldest first. The HTTP/2 limit on concurrent streams per connection bounds the queue. */
+  /**
+   * Queued calls, oldest first. The queue length is bounded by the HTTP/2 limit on concurrent streams per
+   * connection.
+   */
   readonly #waiting: (() => void)[] = [];
   #started = 0;
 
@@ -36,8 +39,8 @@ class CallThrottle {
 }
 
 /**
- * Throttles the start of calls on a listening server. Call this after all other 'stream' listeners have been added,
- * because it wraps only the existing ones. Returns a warning message if the grpc-js internals have changed.
+ * Throttles the start of calls on a listening server. Only existing 'stream' listeners are throttled, so add all
+ * other 'stream' listeners first. Returns a warning message if the grpc-js internals have changed.
  */
 export function throttleCalls(server: Server): string | undefined {
   const http2Servers = http2ServersOf(server);

@@ -20,8 +20,8 @@ const users = new WeakMap<PeerCertificate, string | undefined>();
 
 export interface CallerOptions {
   /**
-   * Returns whether a certificate belongs to a broker. Set only on the peer listener, where a broker identifies the
-   * user of a forwarded request in the on-behalf-of header.
+   * Returns whether a certificate belongs to a broker. This option is set only on the inter-broker listener. A
+   * broker that forwards a request to that listener names the user in the on-behalf-of header.
    */
   readonly isBroker?: ((certificate: PeerCertificate) => boolean) | undefined;
 }
@@ -40,10 +40,10 @@ export function callerOf(call: Call, { isBroker }: CallerOptions = {}): GrpcCall
 }
 
 /**
- * Checks that a client API call on the peer listener has the on-behalf-of header. Brokers make such calls only for
- * users of the web console.
+ * Requires the on-behalf-of header for client API calls on the inter-broker listener. Brokers make such calls only
+ * on behalf of web console users.
  *
- * @throws BellwetherError INVALID_REQUEST if a client has connected to the peer listener by mistake
+ * @throws BellwetherError INVALID_REQUEST if a client has connected to the inter-broker listener by mistake
  */
 export function checkListener({ metadata }: Pick<Call, 'metadata'>, { isBroker }: CallerOptions): void {
   if (isBroker === undefined || metadata.get(ON_BEHALF_OF).length > 0) return;
@@ -52,7 +52,7 @@ export function checkListener({ metadata }: Pick<Call, 'metadata'>, { isBroker }
   throw new BellwetherError('INVALID_REQUEST', message);
 }
 
-/** Caches the peer certificate of each connection, because grpc-js requests it on every call. */
+/** Caches the remote TLS certificate of each connection, because grpc-js requests the certificate on every call. */
 export function cachePeerCertificates(server: Server): void {
   server.on('secureConnection', (socket) => {
     const certificate = socket.getPeerCertificate(true);
@@ -60,7 +60,10 @@ export function cachePeerCertificates(server: Server): void {
   });
 }
 
-/** Interceptor that rejects a call before reading its request if the caller has no trusted certificate. */
+/**
+ * Interceptor that rejects callers without a trusted client certificate. The call is rejected before the request is
+ * read.
+ */
 export const requireTrustedCertificate: ServerInterceptor = (_method, call) => {
   if (call.getAuthContext().sslPeerCertificate !== undefined) return new ServerInterceptingCall(call);
   const text = 'the inter-broker listener requires a client certificate signed by the cluster CA';

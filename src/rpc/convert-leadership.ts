@@ -33,9 +33,10 @@ export function causeToWire(cause: LeadershipCause): WireCause {
 }
 
 /**
- * Converts a protobuf leader change cause to one of `causes`.
+ * Converts the protobuf cause of a leader change to a value in `causes`.
  *
- * @throws BellwetherError INVALID_REQUEST if the cause is unspecified, not allowed here, or from a newer version
+ * @throws BellwetherError INVALID_REQUEST if the cause is unspecified, is not in `causes`, or comes from a newer
+ * release
  */
 function causeFromWire<C extends LeadershipCause>(causes: readonly C[], wire: WireCause): C {
   const cause = causes.find((each) => WireCause[each] === wire);

@@ -1,4 +1,4 @@
-/** Converts between the individual records of the gRPC API and the Kafka v2 record batches that are stored. */
+/** Converts between the individual records of the gRPC API and the Kafka v2 record batches in the log. */
 
 import type { Record as WireRecord } from '../../gen/bellwether/v1/types.js';
 import { decodeRecordBatch } from '../records/batch-decode.js';
@@ -30,7 +30,7 @@ export function encodeRecords(records: readonly WireRecord[], nowMs: number): Ui
 
 /**
  * Maximum uncompressed record bytes in one response. The first record is returned even if it exceeds the limit.
- * With a 1 MiB record added, a response still fits the default 4 MiB receive limit of gRPC clients.
+ * This limit plus one 1 MiB record stays below the default 4 MiB receive limit of gRPC clients.
  */
 const RESPONSE_BYTES_MAX = 2 * 1024 * 1024;
 
@@ -95,7 +95,7 @@ function sizeOf({ key, value, headers }: StoredRecord): number {
 }
 
 /**
- * Returns the batches from `offset` through the batch that reaches `endOffset`.
+ * Returns the batches that cover the offsets from `offset` to `endOffset`.
  *
  * Compacted batches are rewritten so that the offsets within each returned batch are contiguous. Unless `anyCodec`
  * is set, snappy and LZ4 batches are decompressed and the result is limited to `RESPONSE_BYTES_MAX`. If the first

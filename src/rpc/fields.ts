@@ -1,6 +1,6 @@
 /**
- * Validates protobuf fields and converts them to service layer types: proto3 default values, enums, and Raft terms
- * and indexes.
+ * Validates protobuf fields and converts them to service layer types. Handles proto3 default values, enums, Raft
+ * terms and log indexes.
  */
 
 import { Acks as WireAcks, FetchFormat } from '../../gen/bellwether/v1/log_service.js';

@@ -29,8 +29,8 @@ import {
 import { limitUnreadResponses, type UnreadResponseLimits } from './unread-responses.js';
 
 /**
- * Additional time after the grace period before remaining sockets are destroyed. A connection with a write in
- * flight may never finish closing.
+ * Delay between the end of the shutdown grace period and the forced close of remaining sockets. A connection with a
+ * write in flight might otherwise never close.
  */
 const FORCE_CLOSE_DELAY_MS = 500;
 
@@ -46,8 +46,8 @@ export interface GrpcServerOptions {
   /** TLS configuration. If omitted, the server uses plaintext. */
   readonly tls?: Tls | undefined;
   /**
-   * Whether the listener serves clients or brokers. With TLS, brokers must present a certificate. Defaults to
-   * clients.
+   * Whether the listener serves clients or brokers. Defaults to clients. With TLS, brokers must present a client
+   * certificate.
    */
   readonly callers?: TrustedCallers;
   /** Called with a one-line message for each non-fatal problem. */
@@ -73,11 +73,13 @@ export interface GrpcServer {
    */
   bind(address: string): Promise<number>;
   /**
-   * Passes connections that start with `opening` to `take`, unread, instead of to grpc-js. Call this after `bind`.
+   * Passes connections that start with `opening` to `take` instead of grpc-js. `take` receives the socket with all
+   * bytes unread. Call this method after `bind`.
    */
   divert(opening: Buffer, take: (socket: Socket) => void): void;
   /**
-   * Registers a callback that `close` calls to end long-lived streams, which would otherwise delay the shutdown.
+   * Registers a callback that runs during `close`. Use the callback to end long-lived streams, which would
+   * otherwise delay the shutdown.
    */
   onClose(closer: () => void | Promise<void>): void;
   /**
@@ -144,8 +146,8 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
 }
 
 /**
- * Adds the TLS handling that grpc-js lacks to a listening server. Returns the injector for plaintext connections,
- * if plaintext is allowed.
+ * Adds the TLS handshake timeout and plaintext detection to a listening server, because grpc-js provides neither.
+ * If plaintext is allowed, returns the connection injector for plaintext connections.
  */
 function configureTls(server: Server, tls: Tls): ConnectionInjector | undefined {
   const servers = http2ServersOf(server) ?? [];
@@ -207,8 +209,8 @@ async function shutDown(shutdown: {
   readonly warn: (text: string) => void;
 }): Promise<void> {
   const { server, boundAddress } = shutdown;
-  // Use drain instead of forceShutdown, which leaves sessions open if channelz is disabled (grpc-js 1.14). Call
-  // drain first, because it skips sessions that tryShutdown has already closed.
+  // Use `drain`, because `forceShutdown` leaves sessions open if channelz is disabled (grpc-js 1.14). Call `drain`
+  // before `tryShutdown`, because `drain` skips sessions that `tryShutdown` has already closed.
   if (boundAddress !== undefined) server.drain(boundAddress, shutdown.graceMs);
   shutdown.plaintext?.drain(shutdown.graceMs);
   const drained = new Promise<void>((resolve) => {

@@ -1,4 +1,4 @@
-/** Implements grpc.health.v1, which reports whether the broker and each of its public services accept requests. */
+/** Implements the gRPC health checking protocol (grpc.health.v1) for the broker and for each public service. */
 import type { handleServerStreamingCall, Server, UntypedServiceImplementation } from '@grpc/grpc-js';
 import { HealthImplementation } from 'grpc-health-check';
 import { invariant } from '../base/invariant.js';
@@ -51,8 +51,8 @@ export function addHealthService(server: Pick<Server, 'addService'>): HealthServ
 }
 
 /**
- * Wraps the Watch handler to track its calls, so that they can be closed at shutdown. grpc-health-check does not
- * expose them.
+ * Wraps the Watch handler to track open Watch calls, so that the calls can be closed at shutdown. The
+ * grpc-health-check package does not expose its open calls.
  */
 function trackWatchCalls(
   handlers: UntypedServiceImplementation,

@@ -5,8 +5,8 @@ import type { Server } from '@grpc/grpc-js';
 import { http2ServersOf } from './receive-window.js';
 
 /**
- * Returns a function that reports the number of open connections. It always reports 0 if the grpc-js internals have
- * changed.
+ * Returns a function that reports the number of open connections. The function always returns 0 if the grpc-js
+ * internals have changed.
  */
 export function countSessions(server: Server): () => number {
   let open = 0;

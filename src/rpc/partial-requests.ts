@@ -1,10 +1,10 @@
 /**
  * Limits the memory used by partially received requests. grpc-js buffers each partial request, up to the maximum
- * message size, for as long as its connection stays open.
+ * message size, for as long as the connection stays open.
  *
- * This module tracks the gRPC framing (a flag, a 4-byte length and the message) of each stream. It resets a stream
- * whose message has stalled. While the total exceeds the limit, it also resets the stream with the oldest partial
- * message.
+ * This module tracks the gRPC framing (a flag, a 4-byte length and the message) of each stream. A stream is reset
+ * if its message stalls. While the total buffered size exceeds the limit, the stream with the oldest partial
+ * message is also reset.
  */
 
 import { constants, type ServerHttp2Stream } from 'node:http2';
@@ -15,7 +15,10 @@ import { http2ServersOf } from './receive-window.js';
 export interface PartialRequestLimits {
   /** Maximum total size of all partially received messages, in bytes. */
   readonly bytesMax: number;
-  /** Maximum time without receiving further bytes of a partial message, in milliseconds. */
+  /**
+   * Idle timeout for a partially received message, in milliseconds. The stream is reset if no more bytes arrive
+   * within this time.
+   */
   readonly stallMsMax: number;
 }
 
@@ -65,8 +68,8 @@ class PartialRequestTracker {
   }
 
   /**
-   * Tracks the data received on a stream. The listener is added after that of grpc-js, which pauses and resumes the
-   * stream.
+   * Tracks the data received on a stream. This 'data' listener is added after the grpc-js listener, and grpc-js
+   * still controls pausing and resuming.
    */
   track(stream: ServerHttp2Stream): void {
     const partial = new PartialMessage(stream);

@@ -1,9 +1,10 @@
 /**
  * Increases the HTTP/2 receive window of a grpc-js server above the default of 65,535 bytes.
  *
- * grpc-js 1.14 applies `grpc-node.flow_control_window` only to clients (grpc-node PR #3058). The default window
- * limits every client-to-server stream, and a larger one gives up to six times the throughput. Until that PR is
- * released, this module sets private grpc-js fields. Its test checks the result on a real HTTP/2 session.
+ * The default window limits the throughput of every client-to-server stream. A larger window gives up to six times
+ * the throughput. grpc-js 1.14 applies `grpc-node.flow_control_window` only to clients. Until grpc-node PR #3058 is
+ * released, this module sets private grpc-js fields instead. A test checks the window size on a real HTTP/2
+ * session.
  */
 import type { Http2Server } from 'node:http2';
 import type { Server } from '@grpc/grpc-js';
@@ -12,7 +13,8 @@ import type { Server } from '@grpc/grpc-js';
 export const RECEIVE_WINDOW_BYTES = 4 * 1024 * 1024;
 
 /**
- * Sets the initial receive window of every stream. Call this before `bindAsync`, which copies the settings.
+ * Sets the initial receive window of every stream. Call this function before `bindAsync`, because `bindAsync`
+ * copies the settings.
  *
  * @returns A warning message if the grpc-js internals have changed. The server then works with lower throughput.
  */

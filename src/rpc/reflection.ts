@@ -6,7 +6,8 @@ import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
 import { invariant } from '../base/invariant.js';
 
 /**
- * Path prefix of the inter-broker protocol files. Reflection omits them because clients cannot call those services.
+ * Path prefix of the inter-broker .proto files. gRPC reflection omits these files because clients cannot call the
+ * inter-broker services.
  */
 const PRIVATE_FILES = 'bellwether/raft/';
 

@@ -1,6 +1,6 @@
 /**
  * Limits the memory used by responses that clients have not read. Unread responses stay in broker memory for as
- * long as the connection is open, so the streams of stalled clients are reset when the total exceeds a limit.
+ * long as the connection is open. When the total size exceeds the limit, the streams of stalled clients are reset.
  */
 
 import { constants, type ServerHttp2Stream } from 'node:http2';
@@ -11,13 +11,13 @@ import { http2ServersOf } from './receive-window.js';
 const CHECK_INTERVAL_MS = 1_000;
 
 export interface UnreadResponseLimits {
-  /** Maximum total unread bytes across all clients before stalled streams are reset. */
+  /** Maximum total size of unread responses across all clients. Above this limit, stalled streams are reset. */
   readonly bytesMax: number;
-  /** Time without read progress after which a client is considered stalled, in milliseconds. */
+  /** Stall timeout, in milliseconds. A client that reads nothing for this long is considered stalled. */
   readonly stallMsMax: number;
 }
 
-/** A stream's unread bytes at the last check, and the time at which that number last changed. */
+/** The number of unread bytes on a stream at the last check, and the time when that number last changed. */
 interface Backlog {
   readonly bytes: number;
   readonly sinceMs: number;

@@ -1,6 +1,8 @@
 /**
- * Manages a directory that holds a CA and the certificates that it has issued. The CA is in ca.crt and ca.key,
- * brokers/ID is a broker's `--tls-dir`, and users/NAME holds a client's files.
+ * Manages a directory that holds a certificate authority (CA) and its issued certificates. The layout is:
+ * - ca.crt and ca.key: the CA certificate and private key
+ * - brokers/ID: the `--tls-dir` of a broker
+ * - users/NAME: the TLS files of a client
  */
 
 import { access, mkdir, readFile, rename, writeFile } from 'node:fs/promises';
@@ -40,9 +42,9 @@ export function userFiles(directory: string, name: string): UserFiles {
 }
 
 /**
- * Creates the CA.
+ * Creates the certificate authority (CA).
  *
- * @throws BellwetherError TLS_FILES_UNUSABLE if a CA already exists. Replacing it would invalidate all issued
+ * @throws BellwetherError TLS_FILES_UNUSABLE if a CA already exists. Replacing the CA would invalidate all issued
  * certificates.
  */
 export async function initAuthority(directory: string): Promise<void> {
@@ -92,8 +94,8 @@ export async function addUser(
 }
 
 /**
- * Creates a CA, certificates for brokers on localhost, and a certificate for the user "admin". Existing ones are
- * reused.
+ * Creates a CA, broker certificates for localhost, and a certificate for the user "admin". An existing CA and
+ * existing certificates are reused.
  *
  * @returns The TLS files of the user "admin".
  */

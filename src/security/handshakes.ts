@@ -1,7 +1,7 @@
 /**
- * Tracks connections that have not completed the TLS handshake, and closes them on timeout or shutdown. Node
- * reports a handshake timeout but leaves the socket open, which would block the server from closing. If plaintext
- * is allowed on the same port, the first byte of a connection determines whether it uses TLS.
+ * Tracks connections with an incomplete TLS handshake, and closes them on timeout or shutdown. Node reports a
+ * handshake timeout but leaves the socket open, and an open socket prevents the server from closing. If the port
+ * also accepts plaintext, the first byte of each connection is used to detect TLS.
  */
 
 import type { Socket } from 'node:net';
@@ -11,8 +11,8 @@ import type { Server } from 'node:tls';
 export const HANDSHAKE_MS_MAX = 10_000;
 
 /**
- * Content type of a TLS handshake record (RFC 8446, 5.1), which is the first byte that a TLS client sends. HTTP/2
- * and Kafka connections never start with this byte.
+ * Content type of a TLS handshake record (RFC 8446, 5.1). A TLS client always sends this byte first. Plaintext
+ * HTTP/2 and Kafka connections never start with this byte.
  */
 const HANDSHAKE_RECORD = 22;
 
@@ -46,7 +46,8 @@ export class Handshakes {
   }
 
   /**
-   * Closes all connections with an incomplete handshake and rejects new ones. Call it before closing the servers.
+   * Closes all connections with an incomplete TLS handshake and rejects new connections. Call this method before
+   * closing the servers.
    */
   end(): void {
     this.#isClosed = true;

@@ -4,8 +4,9 @@ import { checkServerIdentity, type PeerCertificate, type TLSSocket } from 'node:
 import { isUserName } from '../base/config.js';
 
 /**
- * Returns the user name in a certificate, taken from the URI bellwether://user/NAME or else from the common name.
- * Returns undefined if the certificate has several names or an invalid user name, or if it is a broker certificate.
+ * Returns the user name in a certificate. The name comes from the URI bellwether://user/NAME, or from the common
+ * name if there is no such URI. Returns undefined for a broker certificate, for a certificate with several names,
+ * and for an invalid user name.
  */
 export function userOf(certificate: PeerCertificate): string | undefined {
   const own = namesIn(certificate, 'bellwether://');
@@ -17,8 +18,8 @@ export function userOf(certificate: PeerCertificate): string | undefined {
 }
 
 /**
- * Returns the user that the client certificate identifies, or undefined if there is none. Call it after the
- * handshake.
+ * Returns the user name in the socket's client certificate, or undefined if no user is identified. Call this
+ * function after the TLS handshake.
  */
 export function userOfSocket(socket: TLSSocket): string | undefined {
   if (!socket.authorized) return undefined;
@@ -27,11 +28,11 @@ export function userOfSocket(socket: TLSSocket): string | undefined {
 }
 
 /**
- * Checks that a certificate identifies the broker `id`. Returns the reason if it does not, and undefined if it
- * does.
+ * Checks that a certificate identifies the broker `id`. Returns undefined on success, and an error message
+ * otherwise.
  *
  * The certificate must contain the URI bellwether://broker/ID. A certificate without broker URIs must instead be
- * valid for one of `hosts`, the hosts of the cluster's brokers.
+ * valid for a host in `hosts`. `hosts` lists the hosts of the cluster's brokers.
  */
 export function brokerProblem(
   certificate: PeerCertificate,
@@ -42,7 +43,8 @@ export function brokerProblem(
   if (ids.length > 0) {
     return ids.includes(id) ? undefined : `its certificate was issued to broker ${ids.join(', ')}`;
   }
-  // Without DNS or IP subject alternative names, Node would match the common name, which could be a user name.
+  // Require a DNS or IP subject alternative name. Otherwise Node falls back to the common name, and a user name
+  // could match a broker's host name.
   const hasHosts = /(^|, )(DNS|IP Address):/.test(certificate.subjectaltname ?? '');
   for (const host of hosts) {
     if (hasHosts && checkServerIdentity(host, certificate) === undefined) return undefined;
@@ -65,8 +67,8 @@ export function brokersOf(certificate: PeerCertificate): string[] {
 }
 
 /**
- * Returns the URI subject alternative names that start with `prefix`, with the prefix removed. Splitting on commas
- * is safe because Node quotes any name that could be mistaken for several.
+ * Returns the URI subject alternative names that start with `prefix`, with the prefix removed. Splitting the list
+ * on commas is safe because Node quotes and escapes ambiguous names.
  */
 function namesIn({ subjectaltname = '' }: PeerCertificate, prefix: string): string[] {
   const start = `URI:${prefix}`;

@@ -12,7 +12,7 @@ import { isIP } from 'node:net';
 import { bits, field, integer, octets, oid, sequence, set, time, TRUE, utf8 } from './der.js';
 
 const DAY_MS = 86_400_000;
-/** Time by which the start of the validity period is backdated, to tolerate clock skew between hosts. */
+/** Clock skew allowance. The start of a certificate's validity period is backdated by this amount. */
 const CLOCK_SKEW_MS = 300_000;
 
 const ECDSA_WITH_SHA256 = sequence(oid('1.2.840.10045.4.3.2'));
@@ -43,8 +43,8 @@ interface Subject {
 }
 
 /**
- * Creates a self-signed CA. Its common name has a random suffix so that it cannot be confused with a CA that it
- * replaces.
+ * Creates a self-signed CA. The common name has a random suffix to distinguish the new CA from a previous CA during
+ * rotation.
  */
 export function createAuthority(days: number): CertificateAndKey {
   return issue(undefined, {
@@ -58,13 +58,16 @@ export function createAuthority(days: number): CertificateAndKey {
   });
 }
 
-/** Issues a certificate for the broker `id` that is valid for the host names and IP addresses in `hosts`. */
+/**
+ * Issues a certificate for the broker `id`. The certificate is valid for the host names and IP addresses in
+ * `hosts`.
+ */
 export function issueBrokerCertificate(
   authority: CertificateAndKey,
   { id, hosts, days }: { readonly id: string; readonly hosts: readonly string[]; readonly days: number },
 ): CertificateAndKey {
   const names = [field(NAME.uri, false, Buffer.from(`bellwether://broker/${id}`)), ...hosts.map(hostName)];
-  // A broker needs the clientAuth usage too, because it connects to other brokers.
+  // A broker certificate needs both serverAuth and clientAuth, because brokers connect to each other.
   return issue(authority, { commonName: id, days, extensions: leaf(names, [SERVER, CLIENT]) });
 }
 
@@ -79,7 +82,7 @@ export function issueUserCertificate(
 
 function leaf(names: readonly Buffer[], usages: readonly Buffer[]): Buffer[] {
   return [
-    // Key usage: digitalSignature, the only one that TLS 1.3 requires.
+    // Key usage: digitalSignature. TLS 1.3 requires no other key usage.
     extension(EXTENSION.keyUsage, true, bits(Buffer.of(0b1000_0000), 7)),
     extension(EXTENSION.extendedUsage, false, sequence(...usages)),
     extension(EXTENSION.names, false, sequence(...names)),
@@ -93,7 +96,7 @@ function hostName(host: string): Buffer {
 }
 
 function ipv6(host: string): Buffer {
-  // `URL` normalizes the address, so it has no embedded IPv4 suffix and at most one "::".
+  // `URL` normalizes the IPv6 address. The result has no embedded IPv4 suffix and at most one "::".
   const [head = '', tail] = new URL(`http://[${host}]`).hostname.slice(1, -1).split('::');
   const groups = (part: string): string[] => (part === '' ? [] : part.split(':'));
   const [before, after] = [groups(head), groups(tail ?? '')];

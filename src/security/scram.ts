@@ -1,5 +1,6 @@
 /**
- * Server side of SCRAM-SHA-256 (RFC 5802, RFC 7677). The client proves that it knows a token without sending it.
+ * Server side of SCRAM-SHA-256 (RFC 5802, RFC 7677). The client proves that it knows a token without sending the
+ * token.
  */
 
 import { createHash, createHmac, pbkdf2Sync, randomBytes, timingSafeEqual } from 'node:crypto';
@@ -38,19 +39,19 @@ function hmac(key: Uint8Array, text: string): Buffer {
 }
 
 /**
- * Matches the client-first message: a GS2 header without channel binding and with an optional authorization
- * identity, followed by the user name, the client nonce and any extensions.
+ * Matches the SCRAM client-first message. The message contains a GS2 header, the user name, the client nonce and
+ * optional extensions. The GS2 header may include an authorization identity but must not request channel binding.
  */
 const CLIENT_FIRST = /^([ny],(?:a=([^,]*))?,)(n=([^,]+),r=([!-+\--~]+)(?:,[^,]+)*)$/;
 const CLIENT_FINAL = /^(c=([^,]+),r=([!-+\--~]+)(?:,[^,]+)*),p=([A-Za-z0-9+/=]+)$/;
 
-/** The server-first message (`text`) that responds to a valid client-first message. */
+/** The SCRAM challenge for a valid client-first message. `text` is the server-first message. */
 export interface Challenge {
   readonly user: string;
   readonly text: string;
   /**
-   * Verifies the client-final message. Returns the matching verifier and the server-final message with the server
-   * signature, or undefined if no verifier matches.
+   * Verifies the SCRAM client-final message. Returns the matching verifier and the server-final message, which
+   * contains the server signature. Returns undefined if no verifier matches.
    */
   verify<V extends Verifier>(
     message: string,
@@ -84,7 +85,10 @@ export function challenge(message: string): Challenge | undefined {
   };
 }
 
-/** Verifies a client proof, which is the client key XORed with a signature derived from the stored key. */
+/**
+ * Verifies a SCRAM client proof. The proof is ClientKey XOR ClientSignature, and the signature is derived from the
+ * stored key.
+ */
 function isValidProof({ storedKey }: Verifier, exchange: string, proof: Buffer): boolean {
   if (proof.length !== KEY_BYTES) return false;
   const stored = Buffer.from(storedKey, 'hex');

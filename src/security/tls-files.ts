@@ -1,7 +1,4 @@
-/**
- * Loads the certificates and private key for TLS as one set, and validates that they are consistent with each
- * other.
- */
+/** Loads the TLS certificates and private key together, and validates that the files match. */
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
@@ -9,7 +6,9 @@ import { join } from 'node:path';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { BellwetherError } from '../errors/bellwether-error.js';
 
-/** Requires TLS 1.3. Brokers, the SDK and recent Kafka clients all support it, and it has no weak cipher suites. */
+/**
+ * Requires TLS 1.3, which has no weak cipher suites. Brokers, the SDK and recent Kafka clients all support TLS 1.3.
+ */
 const VERSIONS = { minVersion: 'TLSv1.3' } as const;
 
 /** Paths of PEM files. */
@@ -43,7 +42,10 @@ export interface TlsSet {
   readonly forClients: SecureContextOptions;
   /** TLS options for verifying brokers. */
   readonly forBrokers: SecureContextOptions;
-  /** Secure context built from `forBrokers`. It is cached because creating it takes longer than a handshake. */
+  /**
+   * Secure context built from `forBrokers`. The context is cached because creating it takes longer than a TLS
+   * handshake.
+   */
   readonly brokerContext: SecureContext;
   /** The certificate that is presented to the remote side. */
   readonly certificate: X509Certificate | undefined;
@@ -68,7 +70,7 @@ export async function readTlsFiles(files: TlsFiles): Promise<TlsSet> {
   const own = certificatesIn(files.cert, cert);
   if (own[0] !== undefined) checkKey(files, own[0], key);
   // A broker presents the same certificate to clients and peers. Peers trust the same CA as this broker, so they
-  // would reject a certificate that this CA did not sign.
+  // would reject the certificate unless that CA signed it.
   if (files.peerCa !== undefined) checkIssuer(files, own, peerAuthorities);
   const ownOptions = { ...VERSIONS, cert, key };
   const forBrokers = { ...ownOptions, ca: peerCa ?? ca };

@@ -1,9 +1,9 @@
 /**
- * Provides the active TLS certificates to servers and clients, and reloads them when their files change.
+ * Provides the active TLS certificates to servers and clients, and reloads the certificates when the files change.
  *
- * The files are polled and compared by content, because Kubernetes replaces them by swapping a symlink, which a
- * file watcher does not report. An inconsistent set, such as a partially written one, is ignored and the last valid
- * set stays active. Established connections keep the certificates that they started with.
+ * The files are polled and compared by content. A file watcher would miss updates in Kubernetes, which replaces the
+ * files by swapping a symlink. Inconsistent or partially written files are ignored, and the last valid certificates
+ * stay active. A reload does not affect established connections.
  */
 
 import type { X509Certificate } from 'node:crypto';
@@ -25,8 +25,8 @@ import { readTlsFiles, type TlsFiles, type TlsSet } from './tls-files.js';
 const RELOAD_INTERVAL_MS = 10_000;
 
 /**
- * Server options that request a client certificate without requiring one. A client without a trusted certificate
- * completes the handshake unauthenticated, so that it can receive an error response.
+ * Server options for optional TLS client authentication. A client without a trusted certificate completes the
+ * handshake unauthenticated, so that the client can receive an error response.
  */
 const OPTIONAL_CLIENT_AUTH = {
   requestCert: true,
@@ -47,7 +47,7 @@ export interface TlsOptions {
   readonly log?: TlsLog;
   /** Interval between checks of the TLS files for changes, in milliseconds. Defaults to 10 s. */
   readonly reloadIntervalMs?: number;
-  /** Whether plaintext connections are allowed too. Defaults to false. See `Tls.allowsPlaintext`. */
+  /** Whether to allow plaintext connections in addition to TLS. Defaults to false. See `Tls.allowsPlaintext`. */
   readonly allowPlaintext?: boolean;
 }
 
@@ -63,11 +63,14 @@ export class Tls {
   readonly #reloadIntervalMs: number;
   readonly #reloadListeners = new Set<(set: TlsSet) => void>();
   readonly #handshakes = new Handshakes();
-  /** Whether listeners also accept plaintext connections, and brokers without TLS are contacted in plaintext. */
+  /**
+   * Whether plaintext is allowed in addition to TLS. If true, listeners accept plaintext connections, and this
+   * broker uses plaintext to connect to brokers without TLS.
+   */
   readonly allowsPlaintext: boolean;
   #set: TlsSet;
   #timer: NodeJS.Timeout | undefined;
-  /** Error message of the last failed reload, or empty if the files on disk are active. */
+  /** Error message from the last certificate reload, or empty if the reload succeeded. */
   #problem = '';
 
   private constructor(
@@ -92,7 +95,9 @@ export class Tls {
     return new Tls(files, await readTlsFiles(files), options);
   }
 
-  /** The certificate that is presented to the remote side, or undefined for a client without one. */
+  /**
+   * The certificate that is presented to the remote side. Undefined for a client that has no client certificate.
+   */
   get certificate(): X509Certificate | undefined {
     return this.#set.certificate;
   }
@@ -102,7 +107,7 @@ export class Tls {
     return this.#set.validUntilMs;
   }
 
-  /** Error message of the last failed reload, or undefined if the files on disk are active. */
+  /** Error message from the last certificate reload, or undefined if the reload succeeded. */
   get problem(): string | undefined {
     return this.#problem === '' ? undefined : this.#problem;
   }
@@ -113,8 +118,8 @@ export class Tls {
   }
 
   /**
-   * Reloads the TLS files immediately. If they have changed and are valid, they are active when the promise
-   * resolves.
+   * Reloads the TLS files immediately. If the files have changed and are valid, the new certificates are active
+   * when the promise resolves.
    */
   async reload(): Promise<void> {
     try {
@@ -137,8 +142,8 @@ export class Tls {
   }
 
   /**
-   * Stops polling the files and closes connections with an incomplete handshake. Call it before closing the
-   * listeners.
+   * Stops polling the TLS files and closes connections with an incomplete handshake. Call this method before
+   * closing the listeners.
    */
   close(): void {
     this.#handshakes.end();
@@ -147,8 +152,8 @@ export class Tls {
   }
 
   /**
-   * Returns gRPC server credentials that follow certificate reloads. Once the gRPC server is listening, pass its
-   * underlying TLS servers to `watch`.
+   * Returns gRPC server credentials that are updated on each certificate reload. Once the gRPC server is listening,
+   * pass its underlying TLS servers to `watch`.
    */
   grpcServer(callers: TrustedCallers): ServerCredentials {
     const serverCredentials = new ReloadableCredentials(contextFor(callers, this.#set));
@@ -157,8 +162,8 @@ export class Tls {
   }
 
   /**
-   * Creates a TLS server for a protocol other than gRPC, and updates its certificates on each reload until it
-   * closes.
+   * Creates a TLS server for a protocol other than gRPC. The server's certificates are updated on each reload until
+   * the server closes.
    *
    * @param onPlaintext - Handler for plaintext connections, used only if plaintext is allowed.
    */
@@ -236,8 +241,8 @@ function contextFor(callers: TrustedCallers, { forClients, forBrokers }: TlsSet)
 }
 
 /**
- * Server credentials that support certificate reloads. The built-in grpc-js credentials cannot request a client
- * certificate without requiring it, and they lose the TLS version settings when certificates are renewed.
+ * gRPC server credentials that support certificate reloads. The built-in grpc-js credentials do not support
+ * optional client authentication. They also lose the TLS version settings when certificates are renewed.
  */
 class ReloadableCredentials extends ServerCredentials {
   constructor(context: TlsSet['forClients']) {

@@ -1,6 +1,6 @@
 /**
- * Generates and hashes authentication tokens. The broker returns a new token once and stores only values derived
- * from it.
+ * Generates and hashes authentication tokens. The broker returns a new token only once and never stores the token
+ * itself, only derived hashes.
  */
 
 import { createHash, randomBytes } from 'node:crypto';
@@ -13,10 +13,7 @@ export function generateToken(): string {
   return PREFIX + randomBytes(SECRET_BYTES).toString('base64url');
 }
 
-/**
- * Returns the hash under which a token is stored. A token has 256 random bits, so a slow password hash is
- * unnecessary.
- */
+/** Returns the hash of a token for storage. A token has 256 random bits, so a slow password hash is unnecessary. */
 export function hashToken(token: string): string {
   return createHash('sha256').update(token).digest('hex');
 }

@@ -20,7 +20,10 @@ import { BROKERS_MAX, COOL_DOWN_MS_MAX, PARTITIONS_MAX } from '../base/limits.js
 export interface BrokerConfig {
   /** Broker ID, unique in the cluster. */
   readonly id: string;
-  /** Cluster name. It is stored in the data directory, and a directory with a different name is rejected. */
+  /**
+   * Cluster name. The name is stored in the data directory. The broker rejects a data directory that has a
+   * different cluster name.
+   */
   readonly cluster: string;
   /** HOST:PORT of the gRPC client listener. Port 0 selects a free port. */
   readonly listen: string;
@@ -29,13 +32,16 @@ export interface BrokerConfig {
   /** HOST:PORT advertised to gRPC clients. Defaults to `listen`. */
   readonly advertise: string | undefined;
   /**
-   * HOST:PORT of the Kafka listener, which is disabled if this is not set. With a "+" suffix, the broker uses the
-   * next free port if the given one is in use.
+   * HOST:PORT of the Kafka listener. If unset, the Kafka listener is disabled. With a "+" suffix, the broker uses
+   * the next free port if the configured port is in use.
    */
   readonly kafkaListen?: string | undefined;
   /** HOST:PORT advertised to Kafka clients. Defaults to `kafkaListen`. */
   readonly kafkaAdvertise?: string | undefined;
-  /** HOST:PORT of the listener for gRPC clients outside the brokers' network, such as a container network. */
+  /**
+   * HOST:PORT of the external gRPC listener. This listener serves clients outside the brokers' network, for example
+   * outside a container network.
+   */
   readonly outsideListen?: string | undefined;
   /** HOST:PORT advertised to external gRPC clients. Defaults to `outsideListen`. */
   readonly outsideAdvertise?: string | undefined;
@@ -43,8 +49,8 @@ export interface BrokerConfig {
   readonly kafkaOutsideListen?: string | undefined;
   readonly kafkaOutsideAdvertise?: string | undefined;
   /**
-   * HOST:PORT of the HTTP listener for probes, metrics and the console, which is disabled if this is not set. With
-   * a "+" suffix, the broker uses the next free port if the given one is in use.
+   * HOST:PORT of the HTTP listener for health probes, metrics and the web console. If unset, the HTTP listener is
+   * disabled. With a "+" suffix, the broker uses the next free port if the configured port is in use.
    */
   readonly httpListen?: string | undefined;
   /** Access level of the web console. Defaults to `read`. */
@@ -54,17 +60,23 @@ export interface BrokerConfig {
   /** Default number of partitions for new topics. Defaults to 1. */
   readonly defaultPartitions?: number | undefined;
   /**
-   * Inter-broker addresses by broker ID. To bootstrap a cluster, list all brokers, including this one, in order of
-   * preference for the controller role. To join a cluster, list the brokers to contact first.
+   * Inter-broker addresses by broker ID. To bootstrap a cluster, list all brokers, including this broker, with the
+   * preferred controller first and the rest in preference order. To join a cluster, list the seed brokers to
+   * contact.
    */
   readonly peers: ReadonlyMap<string, string>;
-  /** Whether to join an existing cluster instead of bootstrapping a new one if the data directory is empty. */
+  /**
+   * Whether a broker with an empty data directory joins an existing cluster instead of bootstrapping a new cluster.
+   */
   readonly join: boolean;
   /** Path of the data directory. */
   readonly data: string;
   /** Directory that contains the broker's TLS certificates and key. TLS is disabled if this is not set. */
   readonly tlsDir?: string | undefined;
-  /** Whether to accept plaintext connections although `tlsDir` is set, for migrating a cluster to TLS. */
+  /**
+   * Whether to accept plaintext connections even when `tlsDir` is set. Use this setting while migrating a cluster
+   * to TLS.
+   */
   readonly allowPlaintext?: boolean | undefined;
   /** Rack or zone of the broker, or an empty string for none. */
   readonly rack: string;
@@ -74,11 +86,17 @@ export interface BrokerConfig {
   readonly leaderBalance?: LeaderBalanceConfig | undefined;
   /** Interval between retention checks. Defaults to 60 s. */
   readonly retentionCheckMs?: number | undefined;
-  /** Free disk space below which the broker rejects produce requests. Defaults to 256 MiB. */
+  /**
+   * Minimum free disk space. The broker rejects produce requests while free space is below this limit. Defaults to
+   * 256 MiB.
+   */
   readonly diskReserveBytes?: number | undefined;
   /** Highest feature level that this broker reports as supported. Defaults to the highest level of this release. */
   readonly featureLevel?: number | undefined;
-  /** Time for which all brokers must support a feature level before it is activated. Defaults to 10 minutes. */
+  /**
+   * Delay before a new feature level is activated. All brokers must support the level throughout this delay.
+   * Defaults to 10 minutes.
+   */
   readonly featureLevelDelayMs?: number | undefined;
 }
 
@@ -92,7 +110,7 @@ const LISTENER_SETTINGS = [
 ] as const;
 type ListenerSetting = (typeof LISTENER_SETTINGS)[number];
 
-/** Pairs of an advertised address setting and the listener setting that it requires. */
+/** Pairs each advertised address setting with its required listener setting. */
 const ADVERTISED = [
   ['kafkaAdvertise', 'kafkaListen'],
   ['outsideAdvertise', 'outsideListen'],
@@ -118,7 +136,7 @@ export interface LeaderBalanceConfig {
 
 const COOL_DOWN_MS_DEFAULT = 60_000;
 
-/** Number of ports that a listener with a "+" suffix tries. */
+/** Maximum number of ports to try for a listener address with a "+" suffix. */
 const NEAR_PORTS = 100;
 
 /** Minimum and maximum interval between retention checks. */
@@ -132,7 +150,9 @@ const text = z.string({
   error: ({ input }) => (input === undefined ? 'is required' : 'must be a string'),
 });
 
-/** A boolean setting: a flag without a value, or "true" or "false" in an environment variable. */
+/**
+ * Schema for a boolean setting. Accepts a flag without a value, or "true" or "false" from an environment variable.
+ */
 const toggle = z
   .union(
     [z.boolean(), z.enum(['true', 'false']).transform((value) => value === 'true')],
@@ -142,7 +162,10 @@ const toggle = z
 
 const name = text.refine(isBrokerName, 'must be 1 to 64 characters from a-z, A-Z, 0-9, ".", "_" and "-"');
 
-/** Returns a string schema that is validated by `problemOf`, which returns an error message or undefined. */
+/**
+ * Returns a string schema with a custom validator. `problemOf` returns an error message, or undefined if the value
+ * is valid.
+ */
 function checkedText(problemOf: (value: string) => string | undefined) {
   return text.superRefine((value, context) => {
     const message = problemOf(value);
@@ -285,9 +308,9 @@ function peersProblem({ id, peers, join }: { id: string; peers: Map<string, stri
 }
 
 /**
- * Returns the HTTP listener address. The default is the standard port on loopback, or the next free port. If
- * another listener is within `NEAR_PORTS` of the standard port, an ephemeral port is used instead, because other
- * brokers on this machine may be configured with the adjacent ports.
+ * Returns the HTTP listener address. The default is the standard port on loopback, or the next free port. An
+ * ephemeral port is used instead if another listener's port is within `NEAR_PORTS` of the standard port. Other
+ * brokers on this machine may be configured to use the ports in that range.
  */
 function httpListenOf(settings: Pick<BrokerConfig, ListenerSetting>): string | undefined {
   const { httpListen } = settings;

@@ -65,7 +65,7 @@ async function loadConsole({
     import('../client/base/call-options.js'),
   ]);
   /**
-   * A view of the broker's TLS configuration whose `close` does nothing, because the broker still needs it after a
+   * Wraps the broker's TLS configuration with a no-op `close`. The broker still needs the configuration after a
    * console client closes.
    */
   const dialler = tls && { dial: (address: string) => tls.dial(address), close: () => undefined };
@@ -90,8 +90,9 @@ async function loadConsole({
 }
 
 /**
- * Identifies a console visitor. If authorization is enabled, the visitor needs at least one permission. Otherwise a
- * TLS listener admits only authenticated visitors, and a plaintext listener admits all.
+ * Identifies a web console user and decides whether to allow access. If authorization is enabled, the user needs at
+ * least one permission. If authorization is disabled, a TLS listener requires authentication and a plaintext
+ * listener allows everyone.
  */
 function visitorOf(
   broker: Broker,
@@ -102,7 +103,10 @@ function visitorOf(
   return { user, isAdmitted: hasPermissions ?? (!caller.hasTls || user !== undefined) };
 }
 
-/** Returns the peer addresses of all brokers. This broker comes first because it is up whenever its console is. */
+/**
+ * Returns the inter-broker addresses of all brokers. The local broker comes first because it is always available to
+ * its own console.
+ */
 function peerAddresses({ id, peerAddress, cluster }: Broker): string[] {
   const others = [...cluster.state.brokers.values()].filter((other) => other.id !== id);
   return [peerAddress, ...others.map((other) => other.peerAddress)].filter((address) => address !== '');
@@ -114,8 +118,8 @@ function clientAddressOf({ cluster }: Broker, peerAddress: string): string {
 }
 
 /**
- * Returns the host names that the console accepts: localhost, this machine's host name, the hosts of the listen and
- * advertised addresses, and the configured console hosts.
+ * Returns the allowed values of the Host header for the web console. The list contains localhost, this machine's
+ * host name, the listener hosts, the advertised hosts and the configured console hosts.
  */
 function hostsOf(config: ConsoleParts['config']): ReadonlySet<string> {
   const { httpListen, listen, advertise, outsideAdvertise, consoleHosts = [] } = config;

@@ -1,6 +1,6 @@
 /**
- * Exposes counts that the broker already maintains as gauges. A scrape only reads these values and computes
- * nothing, because it runs on the event loop and would delay heartbeats.
+ * Exposes the broker's existing counters as gauge metrics. A scrape only reads precomputed values, because
+ * computation on the event loop would delay heartbeats.
  */
 
 import type { Broker } from '../broker/broker.js';
@@ -32,7 +32,7 @@ export function addBrokerGauges(parts: GaugeParts): void {
   addTopics(registry, parts);
 }
 
-/** Returns the cluster-wide gauges. Every broker reports them from its own view of the cluster. */
+/** Returns the cluster-wide gauges. Each broker reports these gauges from its local view of the cluster. */
 function clusterGauges({ census }: GaugeParts): Gauge[] {
   return [
     ['cluster_partitions', 'Number of partitions in the cluster.', () => census.counts.partitions],
@@ -85,7 +85,7 @@ function ownGauges({ broker, streams, census }: GaugeParts): Gauge[] {
     ],
     [
       'series_dropped',
-      'Number of topics and consumer group/topic pairs that exceed the series limit and are reported as _other.',
+      'Number of topics and (consumer group, topic) pairs that are aggregated under the _other label because the time series limit was reached.',
       () => metrics.topics.dropped + census.counts.dropped,
     ],
   ];
@@ -101,7 +101,7 @@ function diskGauges({ broker, journal }: GaugeParts): Gauge[] {
     ['disk_free_bytes', 'Free bytes on the disk that holds the data directory.', () => space.freeBytes],
     [
       'disk_reserve_bytes',
-      'Minimum free disk space in bytes. Below it, the broker rejects produce requests.',
+      'Minimum free disk space in bytes. The broker rejects produce requests while free space is below this limit.',
       () => space.requiredFreeBytes,
     ],
     [
@@ -111,7 +111,7 @@ function diskGauges({ broker, journal }: GaugeParts): Gauge[] {
     ],
     [
       'ballast_used',
-      '1 if the ballast file, which reserves space for when the disk is full, is below its full size, otherwise 0.',
+      '1 if the ballast file is below its full size, otherwise 0. The ballast file reserves disk space for use when the disk is full.',
       () => journal.ballastMissing > 0,
     ],
     ['journal_queued_bytes', 'Bytes waiting to be written to the journal.', () => journal.pendingBytes],
@@ -146,12 +146,17 @@ function addStates(registry: Registry, { broker, streams, census, connections }:
       return { heard, silent: ids.length - heard };
     },
   );
-  add('unready_reason', '1 for each reason that this broker is not ready, otherwise 0.', 'reason', () => {
-    const reasons = new Set<string>(census.unreadyCauses.map(({ reason }) => reason));
-    return Object.fromEntries(
-      [...UNREADY_REASONS, 'CATCHING_UP'].map((reason) => [reason, Number(reasons.has(reason))]),
-    );
-  });
+  add(
+    'unready_reason',
+    '1 if the labeled condition is preventing this broker from being ready, otherwise 0.',
+    'reason',
+    () => {
+      const reasons = new Set<string>(census.unreadyCauses.map(({ reason }) => reason));
+      return Object.fromEntries(
+        [...UNREADY_REASONS, 'CATCHING_UP'].map((reason) => [reason, Number(reasons.has(reason))]),
+      );
+    },
+  );
   add('replicas', 'Number of partition replicas on this broker, by role.', 'role', () => {
     const { leaders, followers } = census.counts;
     return { leader: leaders, follower: followers };

@@ -1,6 +1,6 @@
 /**
- * Diagnoses problems with a broker's certificate and tests whether other brokers accept it. A failed TLS handshake
- * does not give either side this information.
+ * Diagnoses problems with a broker's certificate and tests whether other brokers accept the certificate. A failed
+ * TLS handshake alone does not reveal the cause to either side.
  */
 
 import type { X509Certificate } from 'node:crypto';
@@ -26,10 +26,10 @@ export interface CertificateCheck {
 }
 
 /**
- * Validates the TLS files in `directory`, which has the layout of `--tls-dir`, and tests whether the broker at each
- * of `addresses` accepts the certificate.
+ * Validates the TLS files in `directory`, and tests whether each broker in `addresses` accepts the certificate. The
+ * directory has the same layout as `--tls-dir`.
  *
- * @param addresses - Peer addresses (HOST:PORT) of other brokers, as given in `--peers`.
+ * @param addresses - Inter-broker addresses (HOST:PORT) of other brokers, as given in `--peers`.
  */
 export async function checkCertificate(
   directory: string,
@@ -71,8 +71,8 @@ function validateCertificate(certificate: X509Certificate): Pick<CertificateChec
 }
 
 /**
- * Sends an empty vote request with no recipient ID. The remote broker checks the certificate first and does not
- * process the request further.
+ * Tests whether a remote broker accepts the certificate by sending an empty vote request with no recipient ID. The
+ * remote broker checks the certificate but does not process the vote request.
  */
 async function probeBroker(
   tls: Tls,

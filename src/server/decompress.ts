@@ -1,7 +1,7 @@
 /**
  * Decompresses record batches on the broker. Small batches are decompressed synchronously, which is faster than
- * using a thread. Larger batches run on Node's thread pool, one at a time per process and in small chunks, because
- * journal writes need the same few threads.
+ * using a thread. Larger batches are decompressed on the libuv thread pool. Journal writes share that small pool,
+ * so each process decompresses one batch at a time, in small chunks.
  */
 import type { Compress, Decompress } from '../broker/base/broker-options.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
@@ -9,7 +9,10 @@ import { CODEC, type Codec, codecOf, DECOMPRESSED_BYTES_MAX, isTooLarge } from '
 
 /** Maximum compressed size of records that are decompressed synchronously. */
 const SYNC_INPUT_BYTES_MAX = 8 * 1024;
-/** Maximum output of a synchronous decompression. Larger output is redone on the thread pool. */
+/**
+ * Maximum output size for synchronous decompression. If the output exceeds this size, decompression restarts on the
+ * thread pool.
+ */
 const SYNC_OUTPUT_BYTES_MAX = 64 * 1024;
 
 /** Number of bytes that a pool thread decompresses before it yields to other tasks. */
@@ -27,7 +30,7 @@ export const decompress: Decompress = async (records, compression) => {
   }
 };
 
-/** Compresses records with gzip, which every consumer supports. */
+/** Compresses records with gzip, because every consumer supports that codec. */
 export const compress: Compress = async (records) => {
   const packed = await codecOf(CODEC.gzip)?.compress?.(records);
   return packed === undefined ? { records, compression: 0 } : { records: packed, compression: CODEC.gzip };

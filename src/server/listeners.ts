@@ -38,7 +38,7 @@ import { serverOptions } from '../wire/channel-options.js';
 /** Matches the IPv4 and IPv6 wildcard addresses, which bind to all network interfaces. */
 const WILDCARD = /^(0\.0\.0\.0|\[[0:]+\])$/;
 
-/** Time that in-flight requests have to complete when the broker shuts down. */
+/** Grace period for in-flight requests during broker shutdown. */
 const CLOSE_GRACE_MS = 500;
 
 export interface Listener {
@@ -47,7 +47,7 @@ export interface Listener {
   readonly address: string;
 }
 
-/** Cleanup functions, in the order in which their resources were opened. */
+/** Cleanup functions, ordered by when each resource was opened. */
 export type Closers = (() => Promise<void>)[];
 
 /** Options common to all listeners. */
@@ -122,8 +122,8 @@ export interface HttpListener {
 }
 
 /**
- * Opens the HTTP listener, which initially reports that the broker is starting. On a loopback address it does not
- * use TLS.
+ * Opens the HTTP listener. The listener initially reports that the broker is starting. TLS is not used on a
+ * loopback address.
  *
  * @throws BellwetherError ADDRESS_UNAVAILABLE
  */
@@ -156,8 +156,8 @@ async function bindListener(server: GrpcServer, address: string, closers: Closer
 }
 
 /**
- * Registers the Raft service on the inter-broker listener. The client services are registered too, because other
- * brokers call them on behalf of console users.
+ * Registers the Raft service and the client services on the inter-broker listener. Other brokers call the client
+ * services on behalf of web console users.
  */
 export function servePeers(
   { server }: Listener,
@@ -171,8 +171,8 @@ export function servePeers(
 }
 
 /**
- * Registers the client, reflection and health services. Call it in the same event loop iteration that opened the
- * listener, so that no request arrives before the services exist.
+ * Registers the client, reflection and health services. Call this function in the same event loop iteration that
+ * opened the listener, so that no request arrives before the services are registered.
  */
 export function serveClients(server: GrpcServer, service: Service, options: AdapterOptions): HealthService {
   addServices(server, service, options);

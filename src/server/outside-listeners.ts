@@ -1,4 +1,7 @@
-/** External listeners, for clients outside the brokers' own network, such as a container network. */
+/**
+ * External listeners. These listeners serve clients outside the brokers' network, for example outside a container
+ * network.
+ */
 
 import type { Broker } from '../broker/broker.js';
 import type { ExternalAddresses } from '../broker/base/peer-port.js';
@@ -25,7 +28,7 @@ export class OutsideListeners {
   #health: HealthService | undefined;
   #serveKafka: () => void = () => undefined;
 
-  /** The advertised addresses of the external listeners, or undefined if none is open. */
+  /** The advertised addresses of the external listeners, or undefined if no external listener is open. */
   get addresses(): ExternalAddresses | undefined {
     return this.#addresses;
   }
@@ -67,8 +70,8 @@ export class OutsideListeners {
   }
 
   /**
-   * Starts serving Kafka requests. Call it after the broker has registered in the cluster metadata; Kafka clients
-   * wait until then.
+   * Starts serving Kafka requests. Call this method after the broker has registered in the cluster metadata. Kafka
+   * clients that connect earlier wait until this call.
    */
   serveKafka(): void {
     this.#serveKafka();

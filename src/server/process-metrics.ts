@@ -1,6 +1,6 @@
 /**
- * Process metrics from Node and the operating system. Names without the Bellwether prefix match those of the
- * standard Prometheus client libraries.
+ * Process metrics from Node and the operating system. Metrics without the Bellwether prefix use the same names as
+ * the standard Prometheus client libraries.
  */
 
 import {
@@ -14,8 +14,8 @@ import type { Registry } from '../metrics/registry.js';
 import type { FileSystem } from '../storage/fs/file-system.js';
 
 /**
- * Sampling interval for file descriptor counts, and the window over which event loop delay percentiles are
- * computed.
+ * Sampling interval for file descriptor counts. The same interval is the time window for the event loop delay
+ * percentiles.
  */
 const SAMPLE_INTERVAL_MS = 10_000;
 /** Period of the timer that measures event loop delay. */
@@ -107,7 +107,10 @@ function watchDelays(registry: Registry): () => void {
   };
 }
 
-/** Registers the file descriptor gauges. They are read from /proc on Linux and omitted on other platforms. */
+/**
+ * Registers the file descriptor gauges. The values are read from /proc on Linux. The gauges are omitted on other
+ * platforms.
+ */
 function watchDescriptors(registry: Registry, files: Pick<FileSystem, 'list' | 'readFile'>): () => void {
   let open: number | undefined;
   let limit: number | undefined;

@@ -1,11 +1,11 @@
 /**
- * Rejoins a broker whose disk has lost durable Raft state, such as votes or acknowledged entries. This is the
- * automatic equivalent of `broker replace` with an empty data directory: the other brokers remove the old
- * incarnation from every Raft group, and the broker then returns as a new incarnation.
+ * Rejoins the cluster after this broker's disk has lost durable Raft state, such as votes or acknowledged entries.
+ * This procedure is the automatic equivalent of `broker replace` with an empty data directory. The other brokers
+ * remove the old incarnation from every Raft group. The broker then registers as a new incarnation.
  *
- * Until then the broker runs no replicas. It must not vote or acknowledge entries, because that could contradict
- * its earlier votes and acknowledgements (B12). Nothing in the data directory is deleted until the cluster has
- * removed the old incarnation.
+ * The broker runs no replicas until the rejoin completes. It must not vote or acknowledge entries, because that
+ * could contradict its earlier votes and acknowledgements (B12). Nothing in the data directory is deleted until the
+ * cluster has removed the old incarnation.
  */
 
 import { createHash } from 'node:crypto';
@@ -30,18 +30,22 @@ import { lockDataDirectory } from './storage.js';
 
 /** Timeout for a request to one peer. */
 const REQUEST_TIMEOUT_MS = 5_000;
-/** Error reasons that reflect a decision by the cluster, so that retrying on another peer would not help. */
+/**
+ * Non-retriable error reasons. These errors are decisions by the cluster, so another peer would return the same
+ * error.
+ */
 const FINAL_REASONS: readonly string[] = ['CLUSTER_MISMATCH', 'BROKER_CHANGE_REFUSED', 'BROKER_NOT_FOUND'];
 
 type RejoinOptions = Pick<StartOptions, 'log'> & { readonly config: BrokerConfig };
 
 /**
- * Runs the rejoin procedure. Resolves to true once the data directory has been reset to a new incarnation that the
- * cluster has registered, or to false if the broker was stopped first.
+ * Runs the rejoin procedure. Resolves to true once the cluster has registered a new incarnation and the data
+ * directory has been reset. Resolves to false if the broker is stopped first.
  *
  * @param cause The error that was detected at startup.
- * @throws BellwetherError with the reason of `cause` if the cluster cannot give up this broker's data or has no
- * other brokers, or any error of `lockDataDirectory`.
+ * @throws BellwetherError with the reason of `cause` if the cluster cannot safely discard this broker's data or has
+ * no other brokers.
+ * @throws BellwetherError Any error of `lockDataDirectory`.
  */
 export async function rejoin(
   options: RejoinOptions,
@@ -88,10 +92,7 @@ export async function rejoin(
 class RejoinClient {
   readonly #config: BrokerConfig;
   readonly #peers: ReadonlyMap<string, RaftServiceClient>;
-  /**
-   * The incarnation that this broker presents to its peers: the old one, or the new one if that is already
-   * registered.
-   */
+  /** The incarnation ID that this broker sends to its peers. The old ID is used until the new ID is registered. */
   #incarnation: string;
   lastResponse = 'no response yet';
 
@@ -112,8 +113,8 @@ class RejoinClient {
   }
 
   /**
-   * Runs one step of the rejoin: declares the disk lost, or registers the new incarnation once no Raft group
-   * depends on the old one.
+   * Runs one step of the rejoin. A step either declares the disk lost or registers the new incarnation.
+   * Registration succeeds only when no Raft group depends on the old incarnation.
    *
    * @returns Whether the cluster has registered the incarnation `next`.
    * @throws BellwetherError with the reason of `cause` if the cluster rejects the rejoin permanently.
@@ -162,7 +163,7 @@ class RejoinClient {
     } catch (error) {
       const isOther = error instanceof BellwetherError && error.metadata['refusal'] === 'OTHER_DISK';
       if (!isOther || this.#incarnation === next) throw error;
-      // An earlier, interrupted start already registered the new incarnation.
+      // The new incarnation was already registered during an earlier startup that was interrupted.
       this.#incarnation = next;
       return this.#call(peer, payload);
     }
@@ -197,8 +198,8 @@ function rejoinRejected(cause: BellwetherError, { message }: BellwetherError): B
 }
 
 /**
- * Derives the next incarnation deterministically, so that an interrupted rejoin resumes with the incarnation that
- * the cluster has already registered.
+ * Derives the next incarnation ID deterministically. An interrupted rejoin therefore resumes with the same ID,
+ * which the cluster may already have registered.
  */
 function nextIncarnation(incarnation: string): string {
   const hex = createHash('sha256').update(`after ${incarnation}`).digest('hex');

@@ -1,6 +1,6 @@
 /**
- * Security warnings for the operator. The broker logs them at startup and includes them in its health report while
- * they apply.
+ * Security warnings for the operator. The broker logs the warnings at startup. The health report includes each
+ * warning until the problem is resolved.
  */
 
 import { type BrokerConfig, exposedListeners } from './broker-config.js';

@@ -1,8 +1,8 @@
 /**
  * Assembles a broker from its data directory, journal, listeners and peer transport.
  *
- * Startup has two steps, bind and start, so that brokers on ephemeral ports can exchange their addresses in
- * between.
+ * Startup has two steps, bind and start. Brokers on ephemeral ports can exchange their addresses between the two
+ * steps.
  */
 
 import { Broker } from '../broker/broker.js';
@@ -72,8 +72,8 @@ export interface BoundBroker {
   /** Advertised addresses of the external listeners, or undefined if there are none. */
   readonly outside: ExternalAddresses | undefined;
   /**
-   * Joins the cluster. `peerAddresses` maps broker IDs to their known peer addresses. An entry for this broker
-   * overrides its listen address as the address that it advertises to peers.
+   * Joins the cluster. `peerAddresses` maps broker IDs to inter-broker addresses. If the map has an entry for this
+   * broker, the broker advertises that address to peers instead of its listen address.
    */
   start(peerAddresses: ReadonlyMap<string, string>): RunningBroker;
   /** Reloads the TLS certificates immediately instead of at the next periodic check. */
@@ -86,14 +86,14 @@ export interface RunningBroker {
   readonly address: string;
   readonly broker: Broker;
   /**
-   * Resolves once the broker is registered in the cluster metadata and serving requests, or when it fails before
-   * that.
+   * Resolves once the broker is registered in the cluster metadata and serving requests. Also resolves if the
+   * broker fails during startup.
    */
   readonly ready: Promise<void>;
   /**
-   * Transfers the leadership of all Raft groups to other brokers, so that a subsequent shutdown does not disrupt
-   * clients. The broker keeps serving requests meanwhile. Resolves within 2 s to the number of groups that could
-   * not be transferred.
+   * Transfers the leadership of all Raft groups to other brokers (controlled shutdown), so that stopping this
+   * broker does not disrupt clients. The broker keeps serving requests during the transfers. Resolves within 2 s
+   * with the number of groups that could not be transferred.
    */
   drain(): Promise<number>;
   /** Cuts and restores this broker's side of the link to a peer, for fault injection in tests. */
@@ -103,8 +103,8 @@ export interface RunningBroker {
 }
 
 /**
- * Opens the data directory, recovers the journal and binds the listeners. On failure, closes everything that it
- * opened.
+ * Opens the data directory, recovers the journal and binds the listeners. On failure, closes all resources opened
+ * so far.
  *
  * @throws BellwetherError DATA_DIRECTORY_UNUSABLE, DATA_DIRECTORY_IN_USE, DATA_DIRECTORY_MISMATCH, STORAGE_CORRUPT,
  * STORAGE_FAILED, ADDRESS_UNAVAILABLE
@@ -195,7 +195,10 @@ interface BoundListeners {
   readonly onInternalError: (error: unknown) => void;
 }
 
-/** Creates the broker and registers its services on the listeners. The returned `start` function starts it. */
+/**
+ * Creates the broker and registers its services on the listeners. Call the returned `start` function to start the
+ * broker.
+ */
 function assemble(
   options: StartOptions,
   storage: Storage,
@@ -205,9 +208,11 @@ function assemble(
   const { config, log, onFatal } = options;
   const { peers, clients, outside, tls, metrics, onInternalError, advertised: address } = bound;
   const transport = new GrpcPeerTransport({ tls, onWarning: (text) => log('warn', text) });
-  // Filled in by `start`, because ephemeral ports are known only after all brokers have bound.
+  // `start` populates this map, because ephemeral ports are known only after all brokers have bound their
+  // listeners.
   const peerAddresses = new Map<string, string>();
-  // Peers must detect a stopped or failed broker as down even if its process keeps running.
+  // Disconnect from peers when the broker stops or fails, so that peers detect the failure even if the process
+  // keeps running.
   const disconnectPeers = (): void => {
     transport.close();
     peerService.close();
@@ -268,7 +273,7 @@ function assemble(
 }
 
 /**
- * Sets up the inter-broker listener, which serves Raft requests and the requests that peers make on behalf of
+ * Sets up the inter-broker listener. The listener serves Raft requests and requests forwarded on behalf of web
  * console users.
  */
 function serveBrokers(
@@ -343,7 +348,10 @@ function brokerOptions(
   };
 }
 
-/** Closes all client streams: immediately for 'fail', or after responding to accepted requests for 'stop'. */
+/**
+ * Closes all client streams. With 'fail', streams close immediately. With 'stop', streams first respond to the
+ * requests already accepted.
+ */
 function closeStreams(
   broker: Broker,
   { streams }: ClientState,

@@ -12,17 +12,18 @@ import { Journal } from '../storage/journal/journal.js';
 import { createNodeFileSystem } from '../storage/fs/node-file-system.js';
 import type { Closers } from './listeners.js';
 
-/** Size of the ballast file, which reserves space for when the disk is full. See ballast.ts. */
+/** Size of the ballast file. The ballast file reserves disk space for use when the disk is full. See ballast.ts. */
 const BALLAST_BYTES = 33_554_432;
 
 export interface StorageOptions {
   readonly config: Pick<BrokerConfig, 'data' | 'id' | 'cluster' | 'featureLevel'>;
   /**
-   * IDs of the initial brokers of a new cluster, including this one, with the preferred controller first. Empty to
-   * join an existing cluster. Used only for a new data directory, because an existing one stores its own list.
+   * IDs of the initial brokers of a new cluster, including this broker, with the preferred controller first. An
+   * empty list means that the broker joins an existing cluster. An existing data directory uses its stored list
+   * instead.
    */
   readonly bootstrap: readonly string[];
-  /** Number of bytes by which journal files are preallocated at a time. Short-lived brokers use a small value. */
+  /** Preallocation increment for journal files, in bytes. Short-lived brokers use a small value. */
   readonly journalPreallocateBytes?: number;
 }
 

@@ -11,24 +11,24 @@ import { type Frame, MessageReader } from './message-reader.js';
 import { MessageWriter } from './message-writer.js';
 
 /**
- * Interval between HTTP/2 pings. Both sides send pings, so a side that has paused reading is still detected as
- * alive.
+ * Interval between HTTP/2 keepalive pings. Each side sends its own pings, so a side that has paused reading is
+ * still detected as alive.
  */
 const PING_INTERVAL_MS = 1_000;
-/** Number of ping intervals without any received data after which the connection is considered lost. */
+/** Keepalive timeout, in ping intervals. The connection is considered lost if no data arrives for this long. */
 const SILENT_PINGS_MAX = 3;
-/** Number of received bytes after which WINDOW_UPDATE frames replenish the sender's flow-control windows. */
+/** Flow control threshold. WINDOW_UPDATE frames are sent each time this many bytes have been received. */
 const WINDOW_STEP_BYTES = 16 * 1024 * 1024;
 
 const PING = frame(FRAME.PING, FLAG.NONE, STREAM.CONNECTION, Buffer.alloc(8));
 
 export interface DirectStreamOptions<In, Out> {
-  /** Encodes a message as a list of buffers, which must not be modified afterwards. */
+  /** Encodes a message as a list of buffers. The buffers must not be modified afterwards. */
   readonly encode: (message: Out) => readonly Uint8Array[];
   readonly decode: (bytes: Buffer) => In;
-  /** Maximum size of the send buffer. The stream closes if a write would exceed it. */
+  /** Maximum size of the send buffer. The stream closes if a write would exceed this limit. */
   readonly bufferBytesMax: number;
-  /** Called with an exception thrown by the message listener, after the stream has been closed. */
+  /** Called when the message listener throws an exception. The stream is closed before this callback runs. */
   readonly onThrown?: (error: unknown) => void;
 }
 
@@ -44,8 +44,8 @@ export class DirectStream<In, Out> {
   /**
    * Starts reading from the socket. Register the listeners synchronously after construction.
    *
-   * @param socket - A socket to which the opening frames have been written, and whose next unread byte starts a
-   * frame.
+   * @param socket - The connection. The opening HTTP/2 frames must already have been written, and the next unread
+   * byte must be the start of a frame.
    */
   constructor(socket: Socket, options: DirectStreamOptions<In, Out>) {
     this.#socket = socket;
@@ -57,8 +57,8 @@ export class DirectStream<In, Out> {
     });
     socket.setNoDelay(true);
     readWithSharedBuffer(socket, (chunk) => {
-      // Start pinging only after the first byte arrives. Until then, the connect timeout applies, which may be
-      // longer.
+      // Start keepalive pings only after the first byte arrives. Until then, the connect timeout applies. That
+      // timeout may be longer than the keepalive timeout.
       this.#pings ??= setInterval(() => this.#ping(), PING_INTERVAL_MS).unref();
       this.#silentPings = 0;
       try {
@@ -123,8 +123,8 @@ export class DirectStream<In, Out> {
   }
 
   /**
-   * Handles a received frame. GOAWAY is ignored because the connection carries no further calls, and the sender of
-   * GOAWAY closes the current one.
+   * Handles a received HTTP/2 frame. GOAWAY is ignored: the connection carries only one call, and the remote side
+   * closes that call itself.
    */
   #handleFrame({ type, flags, stream, sizeBytes, payload }: Frame): void {
     const isLast = (type === FRAME.DATA || type === FRAME.HEADERS) && (flags & FLAG.END_STREAM) !== 0;

@@ -1,15 +1,15 @@
-/** Intercepts the connections of a node:http2 server that start with a given byte sequence. */
+/** Intercepts connections to a node:http2 server based on the first bytes that the client sends. */
 
 import type { Server, Socket } from 'node:net';
 import { Server as TlsServer, TLSSocket } from 'node:tls';
 import { HANDSHAKE_MS_MAX } from '../../security/handshakes.js';
 
 /**
- * Diverts connections that start with `opening` from the server to `take`. With TLS, only connections with a
- * trusted client certificate are diverted. The server rejects the others with an error message.
+ * Passes connections that start with `opening` to `take` instead of the server. With TLS, only connections with a
+ * trusted client certificate are diverted. The server rejects untrusted connections with an error message.
  *
  * @param take - Receives each diverted socket with all of its bytes unread.
- * @returns A function that closes the connections that have not yet sent enough bytes to be routed.
+ * @returns A cleanup function. It closes the connections that have not sent enough bytes to be routed.
  */
 export function divert(server: Server, opening: Buffer, take: (socket: Socket) => void): () => void {
   const event = server instanceof TlsServer ? 'secureConnection' : 'connection';
@@ -38,8 +38,8 @@ export function divert(server: Server, opening: Buffer, take: (socket: Socket) =
 }
 
 /**
- * Reads enough bytes to determine whether the socket starts with `opening`, and then unshifts them back onto the
- * socket.
+ * Checks whether the socket's data starts with `opening`, without consuming the data. The bytes read are pushed
+ * back with `unshift`.
  */
 function peek(socket: Socket, opening: Buffer, decided: (matches: boolean) => void): void {
   const end = (): void => void socket.destroy();

@@ -13,14 +13,15 @@ export const SETTING = { INITIAL_WINDOW_SIZE: 4, MAX_FRAME_SIZE: 5 } as const;
 export const STREAM = { CONNECTION: 0, CALL: 1 } as const;
 
 /**
- * HTTP/2 default window size and maximum frame size, which apply until the remote side's SETTINGS frame arrives.
+ * HTTP/2 defaults for the window size and the maximum frame size. The defaults apply until the remote side's
+ * SETTINGS frame arrives.
  */
 export const WINDOW_BYTES_DEFAULT = 65_535;
 export const FRAME_BYTES_DEFAULT = 16_384;
 
 /**
- * Largest window size and frame size that HTTP/2 allows. This side advertises both and relies on TCP for
- * backpressure.
+ * Largest window size and frame size that HTTP/2 allows. A direct connection advertises these maximums and relies
+ * on TCP for backpressure.
  */
 export const WINDOW_BYTES_MAX = 2 ** 31 - 1;
 export const FRAME_BYTES_MAX = 2 ** 24 - 1;
@@ -46,8 +47,9 @@ const OPEN_WINDOWS = Buffer.concat([
 export const CLIENT_PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 
 /**
- * The first bytes of a direct connection. The PING payload identifies the call, so a listener that recognizes these
- * bytes does not need to decode headers. Any other listener treats them as ordinary HTTP/2.
+ * The first bytes sent on a direct connection. The PING payload identifies the AppendEntries call, so the broker
+ * can route the connection without decoding HTTP/2 headers. A server that does not recognize the payload treats the
+ * connection as ordinary HTTP/2.
  */
 export const APPEND_OPENING = Buffer.concat([
   CLIENT_PREFACE,

@@ -6,7 +6,7 @@
 import { PEER_MESSAGE_BYTES_MAX } from '../../wire/channel-options.js';
 import { FLAG, FRAME, FRAME_HEADER_BYTES, MESSAGE_PREFIX_BYTES, STREAM } from './frames.js';
 
-/** Maximum size of a frame other than DATA. Trailers that contain an error are a few KiB. */
+/** Maximum size of a non-DATA frame. For comparison, gRPC trailers with error details take a few KiB. */
 const CONTROL_BYTES_MAX = 65_536;
 
 export interface Frame {
@@ -20,7 +20,7 @@ export interface Frame {
 
 export interface ReaderEvents {
   onMessage(message: Buffer): void;
-  /** Called when a frame is complete, after `onMessage` has been called for the messages that end in that frame. */
+  /** Called when a frame is complete. `onMessage` is called first for each message that ends in the frame. */
   onFrame(frame: Frame): void;
 }
 
@@ -31,7 +31,10 @@ export class MessageReader {
   readonly #header = new FixedBuffer(FRAME_HEADER_BYTES);
   readonly #prefix = new FixedBuffer(MESSAGE_PREFIX_BYTES);
   #frame: Frame | undefined;
-  /** Number of bytes of the current frame not yet received, and the number of padding bytes at its end. */
+  /**
+   * Number of bytes still to be received for the current frame. `#paddingBytes` is the length of the frame's
+   * trailing padding.
+   */
   #leftBytes = 0;
   #paddingBytes = 0;
   #message: FixedBuffer | undefined;
@@ -104,7 +107,7 @@ function messageAfter(prefix: Buffer): FixedBuffer {
 }
 
 /**
- * Minimum size for which `Buffer.copy` is used. For smaller sizes, a JavaScript loop is faster than the native
+ * Minimum number of bytes to copy with `Buffer.copy`. For fewer bytes, a JavaScript loop is faster than the native
  * call.
  */
 const NATIVE_COPY_BYTES_MIN = 64;
@@ -131,7 +134,7 @@ class FixedBuffer {
     return count;
   }
 
-  /** Resets the buffer and returns its contents, which the next `take` overwrites. */
+  /** Resets the buffer and returns its contents. The next call to `take` overwrites the returned bytes. */
   rewind(): Buffer {
     this.#filled = 0;
     return this.#bytes;

@@ -16,8 +16,8 @@ import {
 } from './frames.js';
 
 /**
- * Maximum size of a write whose buffers are concatenated. Up to this size, copying is cheaper than a vectored
- * write.
+ * Maximum total size of buffers to concatenate before a socket write. Up to this size, copying is cheaper than a
+ * vectored write (writev).
  */
 const JOINED_BYTES_MAX = 4_000;
 
@@ -101,7 +101,7 @@ export class MessageWriter {
   }
 
   /**
-   * Dequeues the first `sizeBytes` queued bytes and returns them split into DATA frames, including the frame
+   * Removes `sizeBytes` bytes from the front of the queue and returns them as DATA frames, including the frame
    * headers.
    */
   #takeFrames(sizeBytes: number): Uint8Array[] {

@@ -17,7 +17,7 @@ import { batchesFor, decodeBatches } from '../convert-records.js';
 import { formatField, undefinedIfDefault } from '../fields.js';
 import { FETCH_RECORDS_MAX } from '../../base/limits.js';
 
-/** Maximum size of a response excluding its records, in bytes. */
+/** Maximum size of a response in bytes, excluding the records. */
 const ENVELOPE_BYTES = 64;
 
 /** Serves a Consume call. Resolves when the stream has ended. */

@@ -29,8 +29,8 @@ import { type ProduceCall, serveProduceStream } from './produce-stream.js';
 /** Maximum number of records that a fetch returns if the request does not set `max_records`. */
 const FETCH_RECORDS_DEFAULT = 500;
 /**
- * Hard limit on the buffered response bytes of a produce stream. The stream is closed if the limit is exceeded. The
- * limit leaves space for large responses to all 1,000 requests that can be in flight.
+ * Maximum number of buffered response bytes per produce stream. The stream is closed if the limit is exceeded. The
+ * limit is high enough for 1,000 in-flight requests with large responses.
  */
 const PRODUCE_STREAM_BUFFER_BYTES_MAX = 8_388_608;
 
@@ -76,8 +76,8 @@ export function logHandlers(service: Service, options: AdapterOptions): ServiceH
           : recordsResponse(fetched, from, recordsMax ?? FETCH_RECORDS_DEFAULT);
         const { records, recordBatches, nextOffset, highWatermark } = response;
         const isCompactedAway = records.length + recordBatches.length === 0 && nextOffset > from;
-        // Clients interpret an empty response as the end of the partition, so continue past fully compacted
-        // batches.
+        // Skip batches whose records were all removed by log compaction. Clients would interpret an empty response
+        // as the end of the partition.
         if (!isCompactedAway || nextOffset >= highWatermark) return response;
         from = nextOffset;
       }
@@ -133,7 +133,10 @@ function recordsResponse(fetched: FetchedFromTopic, offset: number, recordsMax: 
   };
 }
 
-/** Builds a fetch response of whole batches, up to the batch that contains the last requested record. */
+/**
+ * Builds a fetch response from complete record batches. The response ends with the batch that contains the last
+ * requested record.
+ */
 function batchesResponse(
   fetched: FetchedFromTopic,
   offset: number,

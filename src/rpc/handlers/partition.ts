@@ -13,7 +13,10 @@ import { adaptServerStream, type ResponseStream } from '../adapt-stream.js';
 import { changeToWire, timelineToWire } from '../convert-leadership.js';
 import { undefinedIfDefault } from '../fields.js';
 
-/** Number of buffered response bytes at which a WatchLeadership stream pauses until the client catches up. */
+/**
+ * Backpressure threshold for a WatchLeadership stream. The stream pauses while this many response bytes are
+ * buffered.
+ */
 const WATCH_BUFFER_BYTES = 65_536;
 
 export function partitionHandlers(
@@ -55,7 +58,7 @@ export function partitionHandlers(
   };
 }
 
-/** Converts the result fields that the PartitionFailover and TransferLeadership responses share. */
+/** Converts the fields common to the PartitionFailover and TransferLeadership responses to protobuf. */
 export function moveToWire({ outcome, report }: FailoverResult) {
   return { outcome: FailoverOutcome[outcome], timeline: report && timelineToWire(report) };
 }

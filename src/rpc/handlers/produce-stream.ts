@@ -12,7 +12,10 @@ import type { AdapterOptions } from '../adapt.js';
 import type { BidiStream } from '../adapt-bidi.js';
 import { acksField, undefinedIfDefault } from '../fields.js';
 
-/** Number of buffered response bytes at which the broker stops reading requests from a produce stream. */
+/**
+ * Backpressure threshold for a produce stream. The broker stops reading requests while this many response bytes are
+ * buffered.
+ */
 const PRODUCE_STREAM_BUFFER_BYTES = 65_536;
 
 export type ProduceCall = BidiStream<ProduceStreamRequest, ProduceStreamResponse>;

@@ -17,8 +17,8 @@ import { decodeAppendReplies, encodeAppendReplies } from './append-reply-codec.j
 export type AppendCall = DirectStream<AppendEntriesResponse, AppendEntriesRequest>;
 
 /**
- * Opens an AppendEntries call to a peer. If the peer rejects the call, it closes without an error. The heartbeat
- * call to that peer is also rejected and reports the reason.
+ * Opens an AppendEntries call to a peer. If the peer rejects the call, the call closes without an error. The peer
+ * also rejects the heartbeat call, and that call reports the reason.
  */
 export function dialAppends(address: string, tls: Tls | undefined): AppendCall {
   const socket = socketTo(address, tls);
@@ -39,8 +39,8 @@ export function dialAppends(address: string, tls: Tls | undefined): AppendCall {
 }
 
 /**
- * Connects to a peer's advertised address. A malformed address, for which node:net would throw, is treated as a
- * failed connection attempt.
+ * Connects to a peer's advertised address. A malformed address is reported as a failed connection attempt instead
+ * of an exception from node:net.
  */
 function socketTo(address: string, tls: Tls | undefined): Socket {
   if (addressProblem(address) !== undefined) return new Socket().destroy();

@@ -1,9 +1,10 @@
 /**
- * Optimized codec for AppendEntries requests, which carry every record once per follower.
+ * Optimized codec for AppendEntries requests. These requests are on the hot path, because every record is sent to
+ * each follower.
  *
  * The encoder does not copy large payloads. ts-proto would copy them four times: into a growing buffer, into the
- * enclosing message, out of that message and into a Buffer. The decoder avoids ts-proto's conversion of each index
- * through BigInt (wire/proto-reader.ts).
+ * enclosing message, out of that message and into a Buffer. The decoder reads log indexes without the BigInt
+ * conversion that ts-proto uses (wire/proto-reader.ts).
  *
  * Property tests verify that encoding and decoding match ts-proto.
  */
@@ -33,8 +34,7 @@ const ENTRY_TAG = { TERM: 0x08, KIND: 0x10, PAYLOAD: 0x1a } as const;
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Minimum size of a payload that is sent without copying. Copying a smaller payload is cheaper than writing a
- * separate buffer.
+ * Minimum payload size for a zero-copy send. Copying a smaller payload is cheaper than writing a separate buffer.
  */
 const ZERO_COPY_BYTES_MIN = 4_096;
 

@@ -1,7 +1,7 @@
 /**
- * Optimized codec for AppendEntries responses, of which there can be one per record and follower. The encoder
- * writes directly into a Buffer of the exact size, and the decoder avoids BigInt (wire/proto-reader.ts). Responses
- * with a sender or snapshot replies fall back to ts-proto.
+ * Optimized codec for AppendEntries responses. These responses are on the hot path, because each follower may send
+ * one response per record. The encoder writes directly into a Buffer of the exact size, and the decoder avoids
+ * BigInt (wire/proto-reader.ts). Responses that contain a sender or snapshot replies fall back to ts-proto.
  *
  * Property tests verify that encoding and decoding match ts-proto.
  */

@@ -52,7 +52,7 @@ export function identityOf(sender: wire.Sender | undefined, recipient: BrokerId)
     incarnation,
     peerAddress,
     metadataIndex,
-    // Brokers of the first release send neither a feature level nor a version.
+    // Brokers that run the first release do not send a feature level or a version.
     featureLevel: Math.max(sender.featureLevel, FEATURE_LEVEL_FIRST),
     version: sender.version === '' ? VERSION_FIRST : sender.version,
     kafkaAddress: sender.kafkaAddress,
@@ -92,8 +92,8 @@ export function appendFromWire(from: BrokerId, to: BrokerId, append: wire.GroupA
   const entries = append.entries.map((entry, i): Entry => ({
     index: indexField(prevLogIndex + 1 + i),
     term: termField(entry.term),
-    // The kind is not validated here, because an entry kind from a newer release must not close the stream that all
-    // Raft groups share. The broker validates each entry (format-checks.ts).
+    // The broker validates the entry kind later (format-checks.ts). Rejecting an unknown kind from a newer release
+    // here would close the stream, and all Raft groups share that stream.
     kind: entry.kind as EntryKind,
     payload: entry.payload,
   }));
@@ -148,8 +148,8 @@ export function appendReplyFromWire(
   const kind = 'appendReply';
   const term = termField(reply.term);
   const index = indexField(reply.matchIndex);
-  // Avoid object spread on this hot path: V8 uses a slow path if properties follow a spread, and this code runs
-  // twice per record.
+  // Avoid object spread here, because this code runs twice per record. V8 uses a slow path for object literals with
+  // properties after a spread.
   if (accepted) {
     const commitIndex = indexField(reply.commitIndex);
     return { group, message: { kind, from, to, term, readRound, accepted, matchIndex: index, commitIndex } };

@@ -35,7 +35,7 @@ export function replicationToWire(messages: readonly InGroup<Replication>[]): Wi
 /**
  * Converts the appends and snapshot chunks of a request to Raft messages.
  *
- * @throws BellwetherError INVALID_REQUEST if a field has a value that no broker of this version sends
+ * @throws BellwetherError INVALID_REQUEST if a field value is invalid for this release
  */
 export function replicationFromWire(
   from: BrokerId,

@@ -1,4 +1,4 @@
-/** The heartbeat stream to a peer. It uses a grpc-js connection, which it shares with unary calls. */
+/** The heartbeat stream to a peer. The stream shares a grpc-js connection with unary calls. */
 
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import {
@@ -24,8 +24,8 @@ export class HeartbeatCall implements PeerCall<HeartbeatRequest, HeartbeatRespon
   readonly #call: ClientDuplexStream<HeartbeatRequest, HeartbeatResponse>;
 
   /**
-   * Creates a new gRPC client for each call. A reused client would add the grpc-js reconnect backoff to that of
-   * `PeerStream`.
+   * Creates a new gRPC client for each connection attempt. Reusing a client would add the grpc-js reconnect backoff
+   * on top of the `PeerStream` backoff.
    */
   constructor(address: string, tls: Tls | undefined) {
     this.#newClient = () => {

@@ -1,6 +1,6 @@
 /**
- * The two streams to one peer, each on its own connection. One connection carries log entries, and the other
- * carries heartbeats and votes.
+ * The link to one peer, which consists of two streams on separate connections. One connection carries log entries,
+ * and the other carries heartbeats and votes.
  */
 
 import type {
@@ -24,8 +24,8 @@ import { HeartbeatCall } from './heartbeat-call.js';
 import { PeerStream } from './peer-stream.js';
 
 /**
- * Matches errors from OpenSSL, Node and other brokers that indicate an untrusted certificate, or TLS enabled on
- * only one side.
+ * Matches TLS error messages from OpenSSL, Node and other brokers. These errors indicate an untrusted certificate
+ * or a TLS/plaintext mismatch.
  */
 const TLS_PROBLEM = /certificate|SSL routines/;
 
@@ -54,12 +54,12 @@ export class PeerLink {
     this.#events = events;
     this.#addresses = addresses;
     const onRejected = (error: BellwetherError): void => {
-      // TLS errors are expected during a migration to TLS. The peer is retried with plaintext.
+      // TLS errors are expected during a migration to TLS. The connection is retried in plaintext.
       const isMigrating = tls?.allowsPlaintext === true;
       if (!isMigrating && TLS_PROBLEM.test(error.message)) this.#warn(error, onWarning);
       if (error.reason !== 'CLUSTER_MISMATCH') return;
-      // A different broker may now use one of the peer's old addresses. Its error does not mean that the peer
-      // rejected this broker.
+      // Another broker may now be listening on an old address of the peer. An error from that broker is not a
+      // rejection by the peer.
       const isAnotherBroker = error.metadata['meant'] !== undefined && this.#addresses.length > 1;
       if (!isAnotherBroker) events.rejectedByPeer(peer, error);
     };
@@ -128,7 +128,7 @@ export class PeerLink {
     this.#heartbeats.setAddresses(addresses);
   }
 
-  /** Reconnects immediately, skipping any backoff. Called when a message from the peer shows that it is alive. */
+  /** Reconnects immediately, skipping any backoff. Called when an incoming message shows that the peer is alive. */
   reconnectNow(): void {
     this.#data.reconnectNow();
     this.#heartbeats.reconnectNow();
@@ -151,7 +151,7 @@ export class PeerLink {
     this.#heartbeats.call?.send({ sender: undefined, sequence });
   }
 
-  /** Replaces a unary call client whose connection has run out of HTTP/2 stream IDs. */
+  /** Replaces the gRPC client for unary calls after its connection has run out of HTTP/2 stream IDs. */
   renewClient(exhausted: RaftServiceClient): void {
     this.#heartbeats.call?.renewClient(exhausted);
   }

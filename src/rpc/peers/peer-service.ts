@@ -1,6 +1,6 @@
 /**
- * The server side of bellwether.raft.v1 on the peer listener. Authenticates the sender, converts each message and
- * passes it to the broker.
+ * The server side of bellwether.raft.v1 on the inter-broker listener. Authenticates the sender, decodes each
+ * message and passes the message to the broker.
  */
 
 import type { Socket } from 'node:net';
@@ -65,8 +65,8 @@ interface Closable {
 }
 
 /**
- * An incoming AppendEntries stream. It is a direct connection, or a grpc-js stream if the peer runs the first
- * release or connects through an HTTP/2 proxy.
+ * An incoming AppendEntries stream, normally on a direct connection. A grpc-js stream is used instead if the peer
+ * runs the first release or connects through an HTTP/2 proxy.
  */
 interface AppendStream extends Closable {
   onMessage(listener: (message: AppendEntriesRequest) => void): void;
@@ -84,7 +84,10 @@ interface PeerCaller {
 export interface PeerServiceOptions {
   readonly events: PeerEvents;
   readonly onInternalError: OnInternalError;
-  /** Called when a peer is admitted, so that a disconnected link to that peer can reconnect immediately. */
+  /**
+   * Called when an incoming connection from a peer is accepted. If the outgoing link to that peer is down, the link
+   * can then reconnect immediately.
+   */
   readonly onPeerContact: (peer: BrokerId) => void;
   /** Returns the known host names of the cluster's brokers. */
   readonly hosts: () => Iterable<string>;
@@ -92,7 +95,7 @@ export interface PeerServiceOptions {
 
 export class PeerService {
   readonly #options: PeerServiceOptions;
-  /** The incoming AppendEntries stream of each peer, which also carries the replies to that peer. */
+  /** The incoming AppendEntries stream of each peer. Responses are sent back on the same stream. */
   readonly #appendStreams = new Map<BrokerId, AppendStream>();
   /** All open streams, each mapped to its peer after the handshake. */
   readonly #streams = new Map<Closable, BrokerId | undefined>();
@@ -176,8 +179,8 @@ export class PeerService {
   }
 
   /**
-   * Sends append replies on the stream that the peer opened. If there is no such stream, the replies are dropped,
-   * as in a network partition.
+   * Sends AppendEntries responses on the peer's incoming stream. If the peer has no open stream, the responses are
+   * dropped, as in a network partition.
    */
   sendAppendReplies(to: BrokerId, replies: readonly InGroup<ReplicationReply>[]): void {
     this.#appendStreams.get(to)?.send(repliesToWire(replies), replies.length * REPLY_BYTES);
@@ -188,7 +191,9 @@ export class PeerService {
     for (const stream of [...this.#streams.keys()]) stream.close();
   }
 
-  /** Closes all streams that a peer has opened, so that no further messages on them are delivered (I21). */
+  /**
+   * Closes all incoming streams from a peer, so that no further messages from those streams are delivered (I21).
+   */
   endStreams(peer: BrokerId): void {
     const ended = new BellwetherError('CONNECTION_LOST', `broker ${peer} was disconnected`, {
       metadata: { broker: peer },
@@ -220,7 +225,7 @@ export class PeerService {
         this.#streams.set(stream, from);
         this.#appendStreams.get(from)?.close(superseded());
         this.#appendStreams.set(from, stream);
-        // The handshake response tells the peer that it was admitted.
+        // The handshake response tells the peer that this broker accepted the connection.
         stream.send({ ...repliesToWire([]), sender: senderOf(events.identity, from) }, SMALL_MESSAGE_BYTES);
       }
       const peer = from;
@@ -239,8 +244,8 @@ export class PeerService {
   }
 
   /**
-   * Serves a heartbeat stream, whose first message identifies the peer. A heartbeat is confirmed only if this
-   * broker can also reach the peer.
+   * Serves a heartbeat stream. The first message identifies the peer. A heartbeat is confirmed only if this broker
+   * can also reach the peer.
    */
   #serveHeartbeats(stream: HeartbeatStream): void {
     const { events } = this.#options;

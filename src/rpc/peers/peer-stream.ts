@@ -1,10 +1,11 @@
 /**
- * A stream to one peer on a dedicated connection, which reconnects whenever it fails.
+ * A stream to one peer on a dedicated connection. The stream reconnects automatically after a failure.
  *
  * The stream also detects connection loss, because it ends within milliseconds after the socket closes. A broken
  * connection does not prove that the peer is down, and reporting every reset would cause needless elections. The
- * loss is therefore reported only if a new connection fails, which takes less than a millisecond if the peer
- * process has exited. A stream that reconnects within the grace period is not reported as lost.
+ * loss is therefore reported only if a new connection also fails. If the peer process has exited, the new
+ * connection fails in less than a millisecond. A stream that reconnects within the grace period is not reported as
+ * lost.
  *
  * A peer can have several addresses. The next address is tried after each failed attempt, so that a stale address
  * in the cluster metadata or in the command-line flags cannot isolate a broker.
@@ -23,13 +24,13 @@ import { probe } from '../../wire/tcp-probe.js';
  */
 const PROBE_TIMEOUT_MS = 10;
 /**
- * Minimum interval between grace periods. A stream that fails more often than this is unusable and is reported as
+ * Minimum interval between reconnect grace periods. A stream that fails again within this interval is reported as
  * lost immediately.
  */
 const GRACE_INTERVAL_MS_MIN = 1_000;
 /**
- * Delay before reconnecting after a stream is lost. The peer is probably down, and the resulting leader elections
- * take priority. A peer that restarts contacts this broker, which then reconnects immediately.
+ * Delay before reconnecting after a stream is lost. The peer is probably down, so leader elections take priority
+ * over reconnecting. If the peer restarts and contacts this broker, the delay is skipped.
  */
 const REDIAL_AFTER_LOSS_MS = 100;
 /** Initial and maximum reconnect backoff after a failed connection attempt. */
@@ -37,19 +38,24 @@ const REDIAL_MS_MIN = 20;
 const REDIAL_MS_MAX = 500;
 const REDIAL_FACTOR = 1.6;
 /**
- * Initial and maximum timeout of a connection attempt, needed because packets to the address may be dropped
- * silently. The timeout doubles after each expiry. Otherwise, brokers that are overloaded with handshakes would
- * keep restarting them.
+ * Initial and maximum connect timeout. A timeout is needed because packets to the address may be dropped silently.
+ * The timeout doubles after each expiry, so that an overloaded broker eventually has enough time to finish the
+ * handshake.
  */
 const DIAL_TIMEOUT_MS_MIN = 1_000;
 const DIAL_TIMEOUT_MS_MAX = 8_000;
 
 /** A bidirectional call and its connection, created for one connection attempt. */
 export interface PeerCall<Req, Res> {
-  /** Number of bytes passed to `send` and not yet written. The call closes if this exceeds its limit. */
+  /**
+   * Number of bytes passed to `send` and not yet written. The call closes if this number exceeds the send buffer
+   * limit.
+   */
   readonly bufferedBytes: number;
   onMessage(listener: (message: Res) => void): void;
-  /** Sets the close listener. It may be called more than once, and is also called after `close`. */
+  /**
+   * Sets the close listener. The listener may be called more than once. Calling `close` also triggers the listener.
+   */
   onClosed(listener: (error?: BellwetherError) => void): void;
   send(message: Req): void;
   close(): void;
@@ -69,8 +75,8 @@ export interface PeerStreamOptions<Req, Res, Call> {
    */
   readonly admits: (first: Res) => boolean;
   /**
-   * Called with the peer's handshake response, which means that the peer admitted this broker. Also called when the
-   * stream reconnects within its grace period.
+   * Called with the handshake response when the peer accepts this broker's connection. Also called when the stream
+   * reconnects within the grace period.
    */
   readonly onOpened: (first: Res) => void;
   readonly onMessage: (message: Res) => void;
@@ -80,8 +86,8 @@ export interface PeerStreamOptions<Req, Res, Call> {
    */
   readonly onRenewing?: () => void;
   /**
-   * Called when the open stream failed and could not be reopened immediately, or when `onOpened` or `onMessage`
-   * threw an exception.
+   * Called when an open stream fails and cannot be reopened immediately. Also called when `onOpened` or `onMessage`
+   * throws an exception.
    */
   readonly onClosed: (error: BellwetherError | undefined) => void;
   /** Called when a connection attempt fails before the stream is open. */
@@ -90,7 +96,7 @@ export interface PeerStreamOptions<Req, Res, Call> {
 
 type Phase = 'idle' | 'dialling' | 'open' | 'probing' | 'waiting' | 'closed';
 
-/** State of a failed stream during the grace period in which it may reconnect. */
+/** State of the reconnect grace period that follows a stream failure. */
 interface GracePeriod {
   readonly error: BellwetherError | undefined;
   readonly grace: NodeJS.Timeout;
@@ -132,7 +138,9 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
     this.#candidate = Math.max(0, addresses.indexOf(current));
   }
 
-  /** Resets the backoff and reconnects immediately. Called when a message from the peer shows that it is alive. */
+  /**
+   * Resets the backoff and reconnects immediately. Called when an incoming message shows that the peer is alive.
+   */
   reconnectNow(): void {
     this.#redialMs = REDIAL_MS_MIN;
     if (this.#phase === 'waiting' || this.#phase === 'probing') this.#dial();
@@ -151,7 +159,7 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
     this.#cancelProbe();
     const { dial, hello, tls } = this.#options;
     this.#phase = 'dialling';
-    // During a migration to TLS, passes over the address list alternate between TLS and plaintext.
+    // During a migration to TLS, alternate between TLS and plaintext on each iteration over the address list.
     const round = Math.floor(this.#candidate / this.#addresses.length);
     const isPlain = tls?.allowsPlaintext === true && round % 2 === 1;
     const call = dial(this.#address, isPlain ? undefined : tls);
@@ -232,8 +240,8 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
   }
 
   /**
-   * Ends the grace period and reports the stream as lost, at most once. A connection attempt in progress may still
-   * succeed.
+   * Ends the reconnect grace period and reports the stream as lost. The loss is reported at most once. A connection
+   * attempt in progress may still succeed.
    */
   #endGracePeriod(): void {
     const gracePeriod = this.#gracePeriod;

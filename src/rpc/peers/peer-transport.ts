@@ -73,7 +73,7 @@ export class GrpcPeerTransport implements PeerTransport {
     this.#security = security;
   }
 
-  /** Sets the receiver of peer events and the server-side peer service. Must be called before `connect`. */
+  /** Sets the peer event handler and the server-side peer service. Must be called before `connect`. */
   start(events: PeerEvents, service: PeerService): void {
     this.#events = events;
     this.#service = service;
@@ -271,8 +271,8 @@ export class GrpcPeerTransport implements PeerTransport {
     return new Promise((resolve, reject) => {
       call(client, sender, new Metadata(), options, (error, response) => {
         if (error !== null) reject(fromServiceError(error));
-        // Discard the response if the peer was disconnected during the call, because it may come from a replaced
-        // incarnation (I21).
+        // Discard the response if the peer was disconnected during the call. The response may come from an old
+        // incarnation of the peer (I21).
         else if (this.#links.get(to) !== link) reject(disconnectedError(to));
         else resolve(response);
       });
@@ -286,7 +286,10 @@ function disconnectedError(peer: BrokerId): BellwetherError {
   });
 }
 
-/** Converts a peer's committed offset for one partition. Returns undefined if the group has no committed offset. */
+/**
+ * Converts a consumer group's committed offset for one partition from protobuf. Returns undefined if the group has
+ * no committed offset.
+ */
 function groupOffsetFromWire(wire: WireGroupOffset): ConsumerGroupOffset | undefined {
   const { offset, generation, committedAtMs, note } = wire;
   if (offset === undefined) return undefined;

@@ -1,4 +1,4 @@
-/** Counts authentication and authorization failures, and logs at most one of them per second. */
+/** Counts authentication and authorization failures. Logging is rate-limited to one failure per second. */
 
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { BrokerMetrics } from '../../metrics/broker-metrics.js';

@@ -1,4 +1,4 @@
-/** In-memory state about the users of one broker: quota usage, the access denial log and user change listeners. */
+/** Per-broker, in-memory user state: quota usage, the access denial log and the listeners for user changes. */
 
 import { Quotas } from './quotas.js';
 import { type AccessDenialContext, AccessDenialLog } from './access-denial-log.js';

@@ -1,6 +1,6 @@
 /**
- * Tracks the long-lived client streams of a broker, limits their number, and closes them when the broker stops or
- * fails.
+ * Tracks the long-lived client streams of a broker and limits the number of open streams. Closes the streams when
+ * the broker stops or fails.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -9,7 +9,10 @@ import { ConsumeMemoryBudget } from './consume-memory-budget.js';
 import { FetchMemoryBudget } from './fetch-memory-budget.js';
 import { LargeResponseQueue } from './large-response-queue.js';
 
-/** Maximum bytes of record batches in in-flight produce requests on one broker. Further requests are rejected. */
+/**
+ * Maximum total size of the record batches in a broker's in-flight produce requests. Requests that would exceed
+ * this limit are rejected.
+ */
 export const IN_FLIGHT_BYTES_MAX = 134_217_728;
 /** Maximum number of open produce streams on one broker. */
 const PRODUCE_STREAMS_MAX = 1_000;
@@ -18,7 +21,7 @@ const CONSUME_STREAMS_MAX = 1_000;
 
 /** The shutdown callbacks of a client stream. */
 export interface ClientStream {
-  /** Called on graceful shutdown. The stream responds to the requests that it has accepted and then closes. */
+  /** Called on graceful shutdown. The stream responds to its pending requests and then closes. */
   stop(error: BellwetherError): void;
   /** Called when the broker has failed. The stream closes without responding to pending requests. */
   fail(error: BellwetherError): void;
@@ -71,7 +74,10 @@ export class ClientStreams {
   readonly consumeBudget: ConsumeMemoryBudget;
   readonly fetchBudget: FetchMemoryBudget;
   readonly largeResponses: LargeResponseQueue;
-  /** Bytes of record batches in produce requests, streaming or unary, that are awaiting a response. */
+  /**
+   * Total size of the record batches in produce requests that are awaiting a response. Includes streaming and unary
+   * requests.
+   */
   inFlightBytes = 0;
 
   constructor(clock: Clock) {
@@ -93,10 +99,10 @@ export class ClientStreams {
   }
 
   /**
-   * Runs `work` and counts `bytes` as in flight until it completes.
+   * Runs `work` and counts `bytes` as in flight until `work` completes.
    *
-   * @throws BellwetherError UNANSWERED_BYTES_EXCEEDED if the limit would be exceeded. A request is always admitted
-   * if no other is in flight.
+   * @throws BellwetherError UNANSWERED_BYTES_EXCEEDED if the in-flight limit would be exceeded. A request is always
+   * admitted if no other request is in flight.
    */
   async withInFlightBytes<T>(bytes: number, work: () => Promise<T>): Promise<T> {
     const total = this.inFlightBytes + bytes;

@@ -1,7 +1,7 @@
 /**
- * Limits the memory that all consume streams of a broker hold together, including data that clients have not read
- * yet. When the budget is exhausted, a stream waits until other clients read their data or disconnect.
- * src/rpc/unread-responses.ts closes streams whose clients have stopped reading.
+ * Limits the total memory used by a broker's consume streams, including data that clients have not read yet. When
+ * the memory budget is exhausted, a stream waits until other clients read their data or disconnect.
+ * src/rpc/unread-responses.ts closes the streams of stalled clients.
  */
 
 import type { Clock } from '../../broker/base/clock.js';
@@ -13,7 +13,7 @@ export const CONSUME_READS_MAX = 4;
 
 /** A consume stream that holds part of the memory budget. */
 export interface Holder {
-  /** Called when budget may be available, so that the stream can retry `tryAcquire`. */
+  /** Called when memory may have become available, so that the stream can retry `tryAcquire`. */
   wake(): void;
 }
 
@@ -22,7 +22,7 @@ export class ConsumeMemoryBudget {
   readonly #held = new Map<Holder, number>();
   /** Streams that are currently reading from the log. */
   readonly #reading = new Set<Holder>();
-  /** Streams that are waiting for budget, in arrival order. */
+  /** Streams that are waiting for memory, in arrival order. */
   readonly #waiting = new Set<Holder>();
   #bytes = 0;
   #isScheduled = false;
@@ -32,9 +32,9 @@ export class ConsumeMemoryBudget {
   }
 
   /**
-   * Reserves memory for one batch of the maximum size. Call it after the client has received all data sent so far.
-   * Returns false if the budget is exhausted or too many streams are reading; `holder` is then woken when it can
-   * retry.
+   * Reserves memory for one maximum-size batch. Call this method after the client has received all data sent so
+   * far. Returns false if the memory budget is exhausted or too many streams are reading. In that case,
+   * `holder.wake` is called when the stream can retry.
    */
   tryAcquire(holder: Holder): boolean {
     this.#set(holder, 0);
@@ -62,8 +62,8 @@ export class ConsumeMemoryBudget {
   }
 
   /**
-   * Wakes waiting streams in a later event loop iteration, so that a thousand streams starting together do not
-   * block the broker.
+   * Wakes waiting streams in a later event loop iteration. Otherwise, a thousand streams that start at once would
+   * block the event loop.
    */
   #wakeNext(): void {
     if (this.#isScheduled || this.#waiting.size === 0) return;

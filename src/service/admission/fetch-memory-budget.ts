@@ -1,12 +1,12 @@
 /**
- * Limits the memory that all fetch responses of a broker hold together, from the log read until the response has
- * been sent. When the budget is exhausted, a fetch waits in a queue. Small fetches have a separate queue, so that
- * consumers at the end of a log do not wait for consumers that read old records.
+ * Limits the total memory used by a broker's fetch responses. Memory is reserved from the log read until the
+ * response has been sent. When the memory budget is exhausted, fetches wait in a queue. Small fetches have a
+ * separate queue, so that caught-up consumers do not wait behind lagging consumers.
  */
 
 import type { Clock } from '../../broker/base/clock.js';
 
-/** Maximum bytes of records that all fetches on a broker hold together. */
+/** Maximum total size of the records in a broker's in-flight fetch responses. */
 export const FETCH_BUDGET_BYTES = 134_217_728;
 /** Fraction of the free memory budget that one fetch may use. */
 const FETCH_BUDGET_FRACTION = 1 / 16;
@@ -15,17 +15,19 @@ export const SMALL_FETCH_BYTES_MAX = 65_536;
 /** Additional memory budget that only small fetches can use. */
 const SMALL_FETCH_BUDGET_BYTES = 16_777_216;
 /**
- * Maximum time that an unread response counts against the budget: `unreadStallMsMax` plus two of the listener's
- * checks for stalled clients.
+ * Maximum time that an unread response counts against the memory budget. The value is `unreadStallMsMax` plus two
+ * intervals of the listener's stalled-client check.
  */
 export const FETCH_LEASE_MS_MAX = 12_000;
 
 /** The memory reserved for one fetch. */
 export interface Lease {
   /**
-   * Resizes the reservation to the `bytes` actually read, and holds it until `onDelivered` calls back. Without
-   * `onDelivered`, the reservation is released immediately. It expires after `FETCH_LEASE_MS_MAX`; from then on the
-   * listener accounts for the bytes and disconnects clients that do not read.
+   * Resizes the memory reservation to the number of bytes actually read. The reservation is held until
+   * `onDelivered` calls back, or released immediately if `onDelivered` is omitted.
+   *
+   * The reservation expires after `FETCH_LEASE_MS_MAX`. After that, the listener's limit on unread responses
+   * applies, and the listener disconnects stalled clients.
    */
   retain(bytes: number, onDelivered?: (listener: () => void) => void): void;
 }
@@ -37,7 +39,10 @@ interface Waiter {
 
 export class FetchMemoryBudget {
   readonly #clock: Clock;
-  /** Queues of waiting small and large fetches, in arrival order. Each open request has at most one entry. */
+  /**
+   * Separate FIFO queues for small and large fetches that are waiting for memory. Each open request has at most one
+   * entry.
+   */
   readonly #small = new Set<Waiter>();
   readonly #large = new Set<Waiter>();
   #bytes = 0;
@@ -47,8 +52,8 @@ export class FetchMemoryBudget {
   }
 
   /**
-   * Maximum bytes that one fetch should read now. It is a fraction of the free budget, so that under load fetches
-   * return less data instead of blocking.
+   * Current size limit for one fetch, computed as a fraction of the free memory budget. Under load, fetches
+   * therefore return less data instead of blocking.
    */
   get bytesPerFetchMax(): number {
     const freeBytes = FETCH_BUDGET_BYTES - this.#bytes;

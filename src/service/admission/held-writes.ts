@@ -1,7 +1,7 @@
 /**
- * Delays produce requests during a leader change. An immediate response could only report that there is no leader,
- * and the client's retry backoff is longer than the leader change itself. A delayed request is redirected as soon
- * as the new leader is known, or accepted if this broker is the leader.
+ * Delays produce requests during a leader change. Without the delay, the client would receive NO_LEADER and wait
+ * for a retry backoff that is longer than the leader change. A delayed request is redirected as soon as the new
+ * leader is known, or accepted if this broker becomes the leader.
  */
 
 import type { BrokerId, RaftGroupId } from '../../raft/types.js';
@@ -28,9 +28,9 @@ export class HeldWrites {
   }
 
   /**
-   * Delays a write of `bytes` if the partition's leader is changing. The promise resolves when there is a leader
-   * that accepts writes, or after at most `DELAY_MS_MAX`. Returns undefined if no delay is needed or
-   * `DELAYED_BYTES_MAX` would be exceeded.
+   * Delays a write of `bytes` bytes if the partition's leader is changing. The returned promise resolves when a
+   * leader accepts writes, or after at most `DELAY_MS_MAX`. Returns undefined if no delay is needed or the write
+   * would exceed `DELAYED_BYTES_MAX`.
    */
   hold(id: RaftGroupId, bytes: number, timeoutMs: number): Promise<void> | undefined {
     const { self, table } = this.#context;
@@ -49,8 +49,8 @@ export class HeldWrites {
   }
 
   /**
-   * Returns whether a leadership transfer or an election is in progress. An election counts only if a quorum is
-   * reachable; otherwise it may never finish, and the client should try another broker.
+   * Returns whether a leadership transfer or an election is in progress. Elections without a reachable quorum are
+   * ignored. Such an election may never finish, so the client should try another broker.
    */
   #isLeaderChanging(group: RaftGroup): boolean {
     const { self, table } = this.#context;

@@ -1,17 +1,14 @@
 /**
- * Builds large responses one at a time, one chunk per event loop iteration. If they were built concurrently, a
- * thousand descriptions of a large topic would be in memory together, and every iteration would process a chunk of
- * each.
+ * Builds large responses sequentially, one chunk per event loop iteration. Building them concurrently could hold a
+ * thousand descriptions of a large topic in memory at once. Every iteration would also have to process one chunk
+ * per response.
  */
 
 import type { Clock } from '../../broker/base/clock.js';
 
 export class LargeResponseQueue {
   readonly #clock: Clock;
-  /**
-   * Callbacks of the waiting responses, in the order in which they will run. Each open request has at most one
-   * entry.
-   */
+  /** Callbacks of the waiting responses, in execution order. Each open request has at most one entry. */
   readonly #waiting: (() => void)[] = [];
 
   constructor(clock: Clock) {
@@ -19,8 +16,7 @@ export class LargeResponseQueue {
   }
 
   /**
-   * Resolves when the caller may build its next chunk. A response that has already started takes priority over new
-   * ones.
+   * Resolves when the caller may build its next chunk. Partially built responses take priority over new responses.
    */
   nextChunk(hasStarted: boolean): Promise<void> {
     if (this.#waiting.length === 0) this.#scheduleNext();

@@ -1,8 +1,8 @@
 /**
  * Allocates producer IDs for idempotent producers. An ID is never reused during the lifetime of the cluster.
  *
- * The controller allocates IDs in blocks, and each broker assigns the IDs of its block from memory. IDs that are
- * unused when a broker stops are discarded, which is harmless because 2^53 IDs are available.
+ * The controller allocates IDs in blocks, and each broker assigns the IDs of its block from memory. When a broker
+ * stops, its unused IDs are discarded. This is harmless because 2^53 IDs are available.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -50,14 +50,17 @@ export class ProducerIds {
   }
 
   /**
-   * Requests a new block of IDs from the controller. If the request times out but still commits, that block is
-   * never used.
+   * Requests a new block of producer IDs from the controller. If the allocation commits after the request has timed
+   * out, the allocated block is never used.
    */
   async #allocateBlock(timeoutMs: number): Promise<void> {
     const count = PRODUCER_ID_BLOCK_SIZE;
     const { result } = await appendCommand(this.#broker, { kind: 'takeProducerIds', count }, timeoutMs);
     const { firstProducerId } = result;
-    invariant(firstProducerId !== undefined, 'the result of takeProducerIds includes the first producer ID');
+    invariant(
+      firstProducerId !== undefined,
+      'the result of takeProducerIds must include the first producer ID',
+    );
     this.#next = firstProducerId;
     this.#end = firstProducerId + count;
   }

@@ -1,6 +1,6 @@
 /**
- * Enforces per-user produce and fetch byte rate quotas on this broker. A user who exceeds the quota is delayed
- * until the average rate is back within it.
+ * Enforces per-user byte rate quotas for produce and fetch requests on this broker. A user who exceeds the quota is
+ * throttled until the average rate drops to the quota.
  */
 
 import { USERS_MAX } from '../../base/limits.js';
@@ -9,7 +9,7 @@ import type { Clock } from '../../broker/base/clock.js';
 export type Direction = 'write' | 'read';
 
 /**
- * Burst allowance: a user who has been idle may transfer this many milliseconds' worth of quota without being
+ * Burst allowance, in milliseconds of quota. After an idle period, a user may transfer this much without being
  * throttled.
  */
 const BURST_MS = 1_000;
@@ -28,7 +28,10 @@ export const UNLIMITED: Throttle = { bytesMax: Infinity, delayMs: () => 0, recor
 
 export class Quotas {
   readonly #clock: Clock;
-  /** Time at which all recorded bytes will have been paid off at the quota rate, keyed by direction and user. */
+  /**
+   * Time when the recorded bytes would finish transferring at the quota rate, keyed by direction and user. The
+   * throttle delay is computed from this time.
+   */
   readonly #throttledUntilMs = new Map<string, number>();
 
   constructor(clock: Clock) {

@@ -1,6 +1,6 @@
 /**
- * Validates the records in compressed batches before they are appended, because one incorrect record count would
- * break every consumer of the partition. The batches of a partition complete validation in arrival order.
+ * Validates the records in compressed batches before the batches are appended. A single incorrect record count
+ * would break every consumer of the partition. Within a partition, batches are validated in arrival order.
  */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { RaftGroupId } from '../../raft/types.js';
@@ -17,8 +17,8 @@ export class RecordChecks {
   readonly #clock: Clock;
   readonly #decompress: Decompress;
   /**
-   * For each partition with validations in progress, a promise that resolves when the last one finishes. It never
-   * rejects.
+   * Maps each partition with pending validations to a promise that resolves when the last validation finishes. The
+   * promise never rejects.
    */
   readonly #last = new Map<RaftGroupId, Promise<void>>();
 
@@ -28,15 +28,15 @@ export class RecordChecks {
   }
 
   /**
-   * Queues a batch for validation. Resolves to the maximum record timestamp when the batch may be appended. To
-   * preserve ordering, the caller must then append it without awaiting anything else. Returns undefined if the
-   * batch is uncompressed and no earlier batch is queued.
+   * Queues a batch for validation. The returned promise resolves to the maximum record timestamp when the batch may
+   * be appended. To preserve ordering, the caller must then append the batch without awaiting anything else.
+   * Returns undefined if the batch is uncompressed and no earlier batch is queued.
    *
    * Each partition validates one batch at a time, so that large batches in one partition do not delay all other
    * partitions.
    *
-   * @throws BellwetherError CORRUPT_RECORD_BATCH, RECORD_BATCH_TOO_LARGE, or REQUEST_TIMEOUT if the deadline passes
-   * in the queue.
+   * @throws BellwetherError CORRUPT_RECORD_BATCH, RECORD_BATCH_TOO_LARGE, or REQUEST_TIMEOUT if the deadline
+   * expires while the batch is queued.
    */
   check(
     group: RaftGroupId,

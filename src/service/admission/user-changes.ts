@@ -1,4 +1,6 @@
-/** Notifies long-running requests when users change, so that they can check the caller's permissions again. */
+/**
+ * Notifies long-running requests of changes to users, so that each request can recheck its caller's permissions.
+ */
 
 import type { ClusterChange } from '../../cluster/cluster-types.js';
 import type { ClusterEvents } from '../../broker/metadata/cluster-host.js';

@@ -1,4 +1,4 @@
-/** The broker members that `service/auth` may use. */
+/** The subset of the `Broker` interface that `service/auth` may use. */
 
 import type { Submitter } from '../../broker/metadata/submit.js';
 import type { CallBroker } from '../call/call-broker.js';

@@ -1,6 +1,6 @@
 /**
- * SASL authentication (RFC 4422) with a token as the password, using the mechanisms that Kafka clients commonly
- * support.
+ * SASL authentication (RFC 4422) for Kafka clients, with the PLAIN and SCRAM-SHA-256 mechanisms. The password is a
+ * token.
  */
 
 import { type TokenRecord, tokenId } from '../../cluster/users.js';
@@ -81,8 +81,8 @@ function scram(tokensOf: TokensOf): (message: string) => Proof {
 }
 
 /**
- * Calls `ended` when the token that authenticated the connection is revoked. Returns a function that stops
- * watching.
+ * Calls `ended` if the connection's authentication token is revoked. Returns a function that stops watching for
+ * revocation.
  */
 export function followLogin(
   _broker: AuthBroker,

@@ -39,8 +39,8 @@ async function submit(
 
 export interface AddUserRequest extends UserRequest {
   /**
-   * Quota in bytes per second, applied separately to writes and reads on each broker. 0 means unlimited. If
-   * omitted, the quota is unchanged.
+   * Byte rate quota, in bytes per second. Each broker applies the quota separately to produce and fetch traffic. 0
+   * means unlimited. If omitted, the quota is unchanged.
    */
   readonly bytesPerSecond?: number | undefined;
 }
@@ -63,7 +63,7 @@ export async function addUser(
 }
 
 /**
- * Deletes a user with all tokens and grants, and closes the user's open streams.
+ * Deletes a user, including the user's tokens and grants, and closes the user's open streams.
  *
  * @throws BellwetherError USER_NOT_FOUND, or any error of `submitCommand`.
  */
@@ -147,8 +147,8 @@ export async function changeGrants(
 }
 
 /**
- * Validates the resource name of a grant: NAME or PREFIX* for a topic or consumer group permission, and empty for a
- * cluster permission.
+ * Validates the resource name of a grant. A topic or consumer group permission takes NAME or PREFIX*. A cluster
+ * permission takes an empty name.
  */
 function checkGrant({ right, name }: Grant): void {
   const kind = PERMISSION_RESOURCE_TYPE[right];

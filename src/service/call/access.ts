@@ -23,13 +23,13 @@ import type { CallBroker } from './call-broker.js';
 export interface Credentials {
   /** User name from the client certificate or from SASL authentication. */
   readonly user?: string;
-  /** The unverified token that was sent with the request. It takes precedence over `user`. */
+  /** The bearer token sent with the request, not yet verified. The token takes precedence over `user`. */
   readonly token?: string;
-  /** ID of the token that `user` authenticated with over SASL. Revoking the token ends the session. */
+  /** ID of the token used for SASL authentication. Revoking the token ends the SASL session. */
   readonly loginToken?: string;
 }
 
-/** Maps each action to the permissions that allow it. The `admin` permission allows every action. */
+/** Maps each action to the permissions that allow that action. The `admin` permission allows every action. */
 const PERMISSIONS_BY_ACTION = {
   read: ['read', 'manage'],
   write: ['write', 'manage'],
@@ -63,10 +63,12 @@ export interface Access {
   readonly throttle: Throttle;
 }
 
-/** Unrestricted access, given to administrators and, if authorization is disabled, to all callers. */
+/**
+ * Unrestricted access. Administrators always have this access. All callers have it if authorization is disabled.
+ */
 export const FULL_ACCESS: Access = { may: () => true, check: () => undefined, throttle: UNLIMITED };
 
-/** Returns whether a caller may read the metrics, or undefined if authorization is disabled. */
+/** Returns whether a caller may read the metrics. Returns undefined if authorization is disabled. */
 export function mayMonitor(
   broker: CallBroker,
   callers: Callers,
@@ -157,8 +159,8 @@ function isAllowed(grants: readonly Grant[], action: Action, name: string | unde
       (sufficient.includes(right) &&
         (name === undefined || PERMISSION_RESOURCE_TYPE[right] === 'cluster' || covers(on, name))),
   );
-  // A user of any consumer group may describe `__consumer_offsets`, because group coordinators are the leaders of
-  // its partitions.
+  // A caller with permission on any consumer group may describe `__consumer_offsets`. Clients need that topic's
+  // partition leaders to find the group coordinator.
   const isOffsetsTopic = action === 'describe' && name === GROUPS_TOPIC;
   return isGranted || (isOffsetsTopic && isAllowed(grants, 'use', undefined));
 }

@@ -1,7 +1,7 @@
 /**
- * The network that a listener serves, which determines the broker addresses advertised to its callers. For example,
- * clients outside a container network need different addresses than clients inside it. `peers` is for brokers that
- * call on behalf of console users.
+ * Selects the broker addresses to advertise, based on the network that the caller's listener serves. For example,
+ * clients outside a container network need different addresses than clients inside that network. The `peers`
+ * network is for brokers that forward requests from web console users.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -46,8 +46,8 @@ export function advertisedListenersOf(broker: CallBroker, scope: ListenerScope):
 }
 
 /**
- * Rewrites an error's leader hint and message to use the leader's advertised address for this listener. Removes the
- * hint if the leader has no such address.
+ * Replaces the leader address in an error's leader hint and message with the advertised address for the caller's
+ * listener. Removes the hint if the leader has no such address.
  */
 export function withAdvertisedLeader(
   { address: addressOf }: AdvertisedListeners,

@@ -1,7 +1,7 @@
 /**
- * The authorization rule for each operation. The service applies the rule before it runs the operation, and an
- * operation without a rule is a compile error. Operations use `call.access` themselves to authorize individual
- * items of a request or to filter results.
+ * The authorization rule for each operation. The service applies the rule before running the operation. An
+ * operation without a rule is a compile error. An operation can also use `call.access` to authorize individual
+ * resources or to filter results.
  */
 
 import { GROUPS_TOPIC } from '../../groups/groups-topic.js';
@@ -25,8 +25,9 @@ const onGroup =
     access.check(action, group);
 
 /**
- * Requires a cluster permission, or a permission on at least one topic or group if the operation authorizes each
- * resource itself.
+ * Creates a rule that does not check a specific resource. For a cluster action, the rule requires the cluster
+ * permission. For a topic or group action, a permission on any topic or group is sufficient, and the operation must
+ * authorize each resource itself.
  */
 const onAnyResource =
   (action: Action): Rule<unknown> =>
@@ -36,8 +37,8 @@ const onAnyResource =
 const allowAll: Rule<unknown> = () => undefined;
 
 /**
- * Requires the read permission on each topic whose offsets are committed or deleted. `__consumer_offsets` is
- * exempt, because the permission on the group covers the group's own entry there.
+ * Requires read permission on each topic in a request that commits or deletes offsets. `__consumer_offsets` is
+ * exempt, because permission on a consumer group covers that group's entry in the topic.
  */
 function checkRead(access: Access, topics: readonly TopicScoped[]): void {
   for (const { topic } of topics) if (topic !== GROUPS_TOPIC) access.check('read', topic);

@@ -1,4 +1,4 @@
-/** The broker members that `service/call` may use. */
+/** The subset of the `Broker` interface that `service/call` may use. */
 
 import type { Broker } from '../../broker/broker.js';
 

@@ -1,6 +1,4 @@
-/**
- * Validates request fields. Each check throws INVALID_REQUEST and identifies the field by its name in the protocol.
- */
+/** Validates request fields. A failed check throws INVALID_REQUEST with the protocol name of the field. */
 
 import { topicNameProblem } from '../../cluster/topic-name.js';
 import { addressProblem, isBrokerName, splitAddress } from '../../base/config.js';
@@ -64,7 +62,7 @@ export function checkDistinct(field: string, value: readonly string[]): void {
   if (duplicate !== undefined) throw invalid(field, 'must not contain the same broker twice', duplicate);
 }
 
-/** Checks that a list has from `min` to `max` elements. */
+/** Checks that the length of a list is between `min` and `max`, inclusive. */
 export function checkCount(field: string, value: readonly unknown[], min: number, max: number): void {
   if (value.length >= min && value.length <= max) return;
   throw invalid(field, `must have ${String(min)} to ${String(max)} elements`, value.length);

@@ -1,4 +1,4 @@
-/** Resolves the partition in a request to its replica assignment or to the leader replica on this broker. */
+/** Looks up the replica assignment or the local leader replica for the partition named in a request. */
 
 import { noLeader, unknownTopicId } from '../../broker/base/errors.js';
 import type { PartitionHost } from '../../broker/partition/partition-host.js';
@@ -8,7 +8,7 @@ import type { PartitionRef } from './operation.js';
 import type { CallBroker } from './call-broker.js';
 
 /**
- * Returns the replica assignment of a partition, after checking the topic ID if the request has one.
+ * Returns the replica assignment of a partition. If the request includes a topic ID, also checks that ID.
  *
  * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, or NO_LEADER if this broker's metadata may
  * be stale.
@@ -27,8 +27,8 @@ export function assignmentOf(
 }
 
 /**
- * Returns the local replica of a partition that this broker leads. Writes, and reads that need the latest data,
- * must use the leader.
+ * Returns the local replica of a partition, and requires that replica to be the leader. All writes must use the
+ * leader. So must reads that need the latest data.
  *
  * @throws BellwetherError NOT_LEADER, NO_LEADER, or any error of `assignmentOf`.
  */
@@ -41,7 +41,8 @@ export function leaderReplica(broker: CallBroker, ref: PartitionRef): PartitionH
 }
 
 /**
- * Returns the local leader replica after a quorum has confirmed that this broker is still the leader.
+ * Returns the local leader replica for a linearizable read. First confirms with a quorum that this broker is still
+ * the leader (ReadIndex).
  *
  * @throws BellwetherError Any error of `leaderReplica` or `PartitionHost.confirmLeadership`.
  */

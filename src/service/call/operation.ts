@@ -1,4 +1,4 @@
-/** The request context that every operation receives, regardless of the listener that the request arrived on. */
+/** The request context that is passed to every operation. All listeners use the same context type. */
 
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Access, Credentials } from './access.js';
@@ -14,11 +14,14 @@ export interface Caller extends Credentials {
 export interface CallOptions {
   /** Maximum time that the operation may take. */
   readonly timeoutMs: number;
-  /** Aborted when the client cancels the request or disconnects. This ends a long poll. */
+  /**
+   * Abort signal that fires when the client cancels the request or disconnects. The signal ends any long poll in
+   * progress.
+   */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Registers a callback for when the response has been sent or the client has disconnected. Omit it if the
-   * response is not buffered.
+   * Registers a callback that runs when the response has been sent or the client has disconnected. Omit this option
+   * if the response is not buffered.
    */
   readonly onDelivered?: ((listener: () => void) => void) | undefined;
 }
@@ -35,8 +38,8 @@ export interface Call extends CallOptions {
    */
   readonly access: Access;
   /**
-   * Registers a callback for long-running requests: `end` is called with the error if the caller loses
-   * authorization for the request. Returns a function that removes the callback.
+   * Registers the `end` callback of a long-running request. `end` is called with an error if the caller's access is
+   * revoked. Returns a function that removes the callback.
    */
   readonly onAccessRevoked: (end: (error: BellwetherError) => void) => () => void;
 }

@@ -5,8 +5,8 @@ import { GRPC_CODE } from '../../errors/error-table.js';
 import type { CallBroker } from './call-broker.js';
 
 /**
- * Operations excluded from the request latency histogram. Produce requests have their own latency metrics, and the
- * others are long polls or streams.
+ * Operations excluded from the request latency histogram. Produce requests have their own latency metrics. The
+ * remaining operations are long polls or streams.
  */
 const UNTIMED: ReadonlySet<string> = new Set([
   'produce',
@@ -22,10 +22,13 @@ const UNTIMED: ReadonlySet<string> = new Set([
 
 const CODE_NAMES = new Map<number, string>(Object.entries(GRPC_CODE).map(([name, code]) => [code, name]));
 
-/** The error under which unexpected exceptions are counted. Clients also receive them as INTERNAL. */
+/**
+ * Placeholder error for counting unexpected exceptions in the request metrics. Clients receive these exceptions as
+ * INTERNAL errors.
+ */
 const INTERNAL = new BellwetherError('INTERNAL', '');
 
-/** Returns a wrapper that runs a request of the given operation and records its status code and latency. */
+/** Returns a wrapper that runs a request and records the status code and latency under the given operation name. */
 export function withRequestMetrics(
   { metrics, clock }: CallBroker,
   operation: string,

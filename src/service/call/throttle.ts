@@ -9,8 +9,8 @@ import type { CallBroker } from './call-broker.js';
  * Delays a request that exceeds the caller's quota, and returns the remaining timeout. The delay is at most half of
  * the timeout, so that the request is slowed down but does not fail.
  *
- * Returns a number instead of a promise if there is no delay, so that an unthrottled write is appended in the same
- * event loop iteration and keeps its order.
+ * If there is no delay, returns a number instead of a promise. An unthrottled write is then appended in the same
+ * event loop iteration, which preserves write ordering.
  */
 export function applyThrottle(
   broker: CallBroker,

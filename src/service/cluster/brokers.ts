@@ -17,8 +17,8 @@ import type { ClusterBroker } from './cluster-broker.js';
 const CONCURRENT_REASSIGNMENTS_MAX = 64;
 
 /**
- * Maximum number of passes in which RemoveBroker reassigns partitions. Later passes find partitions that were
- * assigned to the broker in the meantime.
+ * Maximum number of reassignment passes per RemoveBroker request. Later passes move partitions that were assigned
+ * to the broker during an earlier pass.
  */
 const EVACUATION_ROUNDS_MAX = 3;
 
@@ -47,9 +47,9 @@ export async function addBroker(
 }
 
 /**
- * Reassigns all replicas away from a broker and marks it for removal. Returns once these commands are committed;
- * the partition leaders move the data in the background. Calling it again resumes the removal and also moves
- * replicas that were assigned to the broker in the meantime.
+ * Decommissions a broker: reassigns all of its replicas and marks the broker for removal. Returns once these
+ * commands are committed. The partition leaders then move the data in the background. A repeated call resumes the
+ * removal and also moves any replicas assigned to the broker since the previous call.
  *
  * @throws BellwetherError BROKER_NOT_FOUND, BROKER_CHANGE_REFUSED (nothing was changed), or any error of
  * `submitCommand`.
@@ -97,8 +97,8 @@ async function submitMoves(
 }
 
 /**
- * Declares a broker's disk lost. The request is rejected if the broker is alive, because it then still has its
- * disk: either the ID is wrong or the broker should be removed instead.
+ * Declares a broker's disk lost. The request is rejected if the broker is alive, because a running broker still has
+ * its disk. In that case, either the broker ID is wrong or the operator should remove the broker instead.
  *
  * @throws BellwetherError BROKER_NOT_FOUND, BROKER_CHANGE_REFUSED, or any error of `submitCommand`.
  */
@@ -123,8 +123,8 @@ const EXAMPLES_MAX = 100;
 
 export interface StopCheck {
   /**
-   * Number of partitions with a voter on the broker that would have no in-sync quorum without it, including those
-   * that already have none.
+   * Number of partitions that would lack an in-sync quorum if the broker stopped. Counts only partitions that have
+   * a voter on the broker. Includes partitions that already lack an in-sync quorum.
    */
   readonly blockedPartitions: number;
   /** Up to `EXAMPLES_MAX` of the blocked partitions, sorted by topic and partition. */
@@ -163,14 +163,15 @@ export function checkBrokerStop(broker: ClusterBroker, { broker: id }: BrokerReq
 export interface BrokerDescription extends BrokerRegistration {
   readonly alive: boolean;
   readonly controller: boolean;
-  /** Number of partitions that the broker leads, according to the responding broker. */
+  /** Number of partitions led by this broker, as seen by the broker that served the request. */
   readonly leaderCount: number;
   /** Number of partitions with a replica on the broker, including replicas that a reassignment is adding. */
   readonly replicaCount: number;
-  /** Software version of the broker, or empty if it has not been reported to the responding broker yet. */
+  /** Software version of the broker. Empty if the broker that served the request does not know the version yet. */
   readonly version: string;
   /**
-   * Highest feature level that the broker supports, or 0 if it has not been reported to the responding broker yet.
+   * Highest feature level that the broker supports. 0 if the broker that served the request does not know the level
+   * yet.
    */
   readonly featureLevel: number;
 }

@@ -1,4 +1,4 @@
-/** The broker members that `service/cluster` may use. */
+/** The subset of the `Broker` interface that `service/cluster` may use. */
 
 import type { Broker } from '../../broker/broker.js';
 import type { TopicsBroker } from '../topics/topics-broker.js';

@@ -1,6 +1,6 @@
 /**
- * A compact overview of the cluster for the web console. Broker IDs are listed once, and other fields refer to them
- * by index.
+ * A compact overview of the cluster for the web console. Broker IDs are listed once in `brokers`. Other fields
+ * refer to brokers by their index in that list.
  */
 
 import { desiredReplicas } from '../../cluster/desired.js';
@@ -24,7 +24,10 @@ export interface ClusterMap {
   readonly topics: readonly TopicOnMap[];
 }
 
-/** The leader and the preferred leader of each partition of a topic, as indexes into `ClusterMap.brokers`. */
+/**
+ * The current leader and the preferred leader of each partition in a topic. Values are indexes into
+ * `ClusterMap.brokers`.
+ */
 export interface TopicOnMap {
   readonly name: string;
   readonly leaders: readonly number[];

@@ -1,4 +1,4 @@
-/** Operations that describe the cluster and this broker's health. They are served from memory. */
+/** Operations that describe the cluster and this broker's health. Responses are built from in-memory state. */
 
 import { CLUSTER_GROUP } from '../../broker/metadata/cluster-host.js';
 import type { UnreadyCause } from '../../broker/health/readiness.js';
@@ -14,14 +14,17 @@ import type { ClusterBroker } from './cluster-broker.js';
 /** Maximum number of topics in one metadata request. */
 const TOPICS_PER_REQUEST_MAX = 1_000;
 
-/** A broker as it is described to clients. */
+/** The broker metadata that is returned to clients. */
 export interface KnownBroker {
   readonly id: BrokerId;
   /** Advertised address (HOST:PORT) for gRPC clients. */
   readonly address: string;
   readonly rack: string;
   readonly alive: boolean;
-  /** Time since the last contact with the broker. 0 if it is alive, and Infinity if it has never been reached. */
+  /**
+   * Time since the last contact with the broker, in milliseconds. The value is 0 if the broker is alive, and
+   * Infinity if the broker has never been reached.
+   */
   readonly silentMs: number;
   /** Numeric node ID in the Kafka protocol, starting at 1. */
   readonly number: number;
@@ -29,7 +32,7 @@ export interface KnownBroker {
   readonly kafkaAddress: string;
 }
 
-/** The controller's broker ID and term. They are empty and 0 if no controller is known. */
+/** The controller's broker ID and Raft term. If no controller is known, the ID is empty and the term is 0. */
 export interface Controller {
   readonly controller: BrokerId;
   readonly controllerTerm: number;
@@ -40,7 +43,7 @@ export interface Members {
   readonly brokers: KnownBroker[];
   /** Broker ID of the controller, or empty if no controller is known. */
   readonly controller: BrokerId;
-  /** Number of partitions that this broker gives a new topic if the request does not specify one. */
+  /** Default partition count for topics created through this broker. */
   readonly defaultPartitions: number;
 }
 
@@ -83,7 +86,7 @@ export interface BrokerLoad {
   readonly broker: BrokerId;
   readonly leaderCount: number;
   readonly replicaCount: number;
-  /** Number of partitions for which the broker is the preferred leader, whether or not it currently leads them. */
+  /** Number of partitions that have this broker as their preferred leader, regardless of the current leader. */
   readonly preferredLeaderCount: number;
   readonly leaderImbalancePercent: number;
 }
@@ -109,8 +112,8 @@ export function describeCluster(
   const { cluster, table, balancer } = broker;
   const brokers = knownBrokers(broker, advertisedListeners);
   const leaders = new Map<BrokerId, number>();
-  // Count everything in one pass, because the SDK calls this on every broker discovery and there may be thousands
-  // of partitions.
+  // Compute all counts in one pass. The SDK calls this operation on every broker discovery, and there may be
+  // thousands of partitions.
   const spread = leaderSpread(cluster.state.byGroup.values(), (group) => {
     const leader = table.leaderIdOf(group);
     if (leader !== undefined) leaders.set(leader, (leaders.get(leader) ?? 0) + 1);
@@ -176,8 +179,8 @@ export function describeHealth({
 }
 
 /**
- * Returns a warning for each metadata voter that has never registered. Such a broker does not appear in any broker
- * list.
+ * Returns a warning for each voter of the metadata group that has never registered. Unregistered brokers do not
+ * appear in any broker list.
  */
 function neverJoined({ voters = [], state }: ClusterBroker['cluster']): string[] {
   return voters

@@ -1,6 +1,6 @@
 /**
- * Explains why a partition has its current leader, and why each other replica is not the leader, from this broker's
- * view.
+ * Explains why a partition has its current leader, and why the other replicas are not the leader. The explanation
+ * is based on this broker's local state.
  */
 
 import type { PartitionAssignment } from '../../cluster/cluster-types.js';
@@ -30,8 +30,8 @@ export interface ReplicaStatus {
   readonly leads: boolean;
   readonly obstacles: readonly Obstacle[];
   /**
-   * Number of log entries by which the replica trails the leader. Undefined if this broker is not the leader or the
-   * lag is unknown.
+   * Replication lag behind the leader, in log entries. Undefined if this broker is not the leader or the lag is
+   * unknown.
    */
   readonly lagEntries: number | undefined;
   readonly coolDownMs: number;
@@ -49,7 +49,7 @@ export interface Explanation {
   readonly changes: readonly LeadershipChange[];
 }
 
-/** The membership of a Raft group, which determines the replicas that can become leader. */
+/** The membership of a Raft group. The membership determines which replicas can become leader. */
 interface Members {
   readonly group: RaftGroupId;
   readonly voters: readonly BrokerId[];
@@ -64,8 +64,8 @@ export function explainPartition(broker: ClusterBroker, assignment: PartitionAss
 }
 
 /**
- * Explains the current leadership of the metadata group, which follows the same rules as a partition. It uses the
- * membership that this broker knows.
+ * Explains why the current controller leads the metadata group. The election rules are the same as for a partition.
+ * The explanation uses this broker's local view of the membership.
  *
  * @throws BellwetherError NO_LEADER, or NOT_LEADER with a leader hint, if this broker has not joined the cluster
  * yet.
@@ -109,9 +109,9 @@ function explain(broker: ClusterBroker, { group, voters, hosts }: Members): Expl
 }
 
 /**
- * Returns a replica's remaining cool-down time, rounded up. It is the longer of two cool-downs: the election
- * cool-down of the most recently deposed leader, and the leader balancing cool-down of a preferred leader that
- * recently started or lost leadership.
+ * Returns a replica's remaining cool-down time, rounded up. The result is the longer of these two cool-downs:
+ * - The election cool-down, which applies to the most recently deposed leader.
+ * - The leader balancing cool-down, which applies to a preferred leader that recently started or lost leadership.
  */
 function coolDownOf(broker: ClusterBroker, group: RaftGroupId, id: BrokerId, isPreferred: boolean): number {
   const deposedMs = broker.raftGroup(group)?.raft.coolDownMs(broker.clock.monotonicMs(), id) ?? 0;
@@ -120,8 +120,8 @@ function coolDownOf(broker: ClusterBroker, group: RaftGroupId, id: BrokerId, isP
 }
 
 /**
- * Returns the number of entries by which a replica trails the leader. Returns undefined if this broker is not the
- * leader, or if the replica has not responded to this leader yet and its position is unknown.
+ * Returns a replica's replication lag, in log entries. Returns undefined if this broker is not the leader, or if
+ * the replica has not responded to this leader yet.
  */
 function lagOf(broker: ClusterBroker, group: RaftGroupId, id: BrokerId): number | undefined {
   const raft = broker.raftGroup(group)?.raft;
@@ -163,9 +163,7 @@ function summaryOf(
   return `${leads}; the preferred leader ${preferredLeader} ${describeObstacle(preferred)}.`;
 }
 
-/**
- * Describes the first reason why the preferred leader is not the leader, as a predicate for the summary sentence.
- */
+/** Returns the first reason why the preferred leader is not leading, as a phrase such as "is unreachable". */
 function describeObstacle(status: ReplicaStatus | undefined): string {
   switch (status?.obstacles[0]) {
     case 'NOT_HEARD_FROM':

@@ -31,7 +31,10 @@ const LIST_FAILOVERS_LIMIT_DEFAULT = 100;
 const WATCH_TOPICS_MAX = 1_000;
 
 export interface PartitionLeaderRequest extends PartitionRef {
-  /** Whether to confirm the leader with a quorum. If true, this broker must be the leader. */
+  /**
+   * Whether to perform a linearizable read, which confirms the leader with a quorum. If true, this broker must be
+   * the leader.
+   */
   readonly linearizable: boolean;
 }
 
@@ -79,7 +82,7 @@ export async function partitionLeader(
 }
 
 export interface TransferLeadershipRequest extends PartitionRef {
-  /** If set, leadership is transferred only if this is the partition's current term. */
+  /** If set, leadership is transferred only if the partition's current Raft term equals this value. */
   readonly expectedTerm?: number | undefined;
   /** The broker that should become the leader. Defaults to the most suitable follower. */
   readonly target?: BrokerId | undefined;
@@ -133,7 +136,8 @@ export interface WatchLeadershipRequest extends WatchRequest {
 }
 
 /**
- * Starts a watch for leader changes. No change is sent until the caller invokes `resume` on the watch.
+ * Starts a watch for leader changes. The watch is initially paused and sends nothing until the caller invokes
+ * `resume`.
  *
  * @throws BellwetherError Any error of `LeadershipWatches.watch`.
  */
@@ -170,7 +174,7 @@ export function watchLeadership(
 }
 
 export interface ListFailoversRequest {
-  /** Restricts the result to one topic and, if `partition` is set, to one partition. */
+  /** Restricts the result to one topic. If `partition` is also set, restricts the result to that partition. */
   readonly topic?: string | undefined;
   readonly partition?: number | undefined;
   readonly limit?: number | undefined;
@@ -209,8 +213,8 @@ export function explainLeader(broker: ClusterBroker, request: PartitionRef): Exp
 }
 
 /**
- * Checks that a topic or partition exists. The name under which the leadership history lists the metadata group is
- * also accepted.
+ * Checks that a topic or partition exists. Also accepts the name that identifies the metadata group in the
+ * leadership history.
  *
  * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION
  */

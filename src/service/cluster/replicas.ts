@@ -44,8 +44,8 @@ export async function cancelReassignment(
 }
 
 /**
- * Returns the partitions whose Raft membership does not match their target assignment yet, sorted by topic and
- * partition.
+ * Returns the partitions with a reassignment in progress, sorted by topic and partition. A reassignment is in
+ * progress until the Raft membership matches the target assignment.
  */
 export function listReassignments(broker: ClusterBroker): PartitionAssignment[] {
   const { state } = broker.cluster;
@@ -63,7 +63,7 @@ export interface LogSummary {
 }
 
 /**
- * Returns the log size and offsets of each partition of a topic that this broker leads.
+ * Returns the log size and offsets of a topic's partitions. Includes only the partitions that this broker leads.
  *
  * @throws BellwetherError Any error of `knownTopic`.
  */
@@ -80,16 +80,19 @@ export function describeLogs(broker: ClusterBroker, { topic }: { readonly topic:
 export interface MemberDescription {
   readonly broker: BrokerId;
   readonly role: 'leader' | 'voter' | 'learner';
-  /** Highest log index that the replica is known to store. For the leader, this is its last log index. */
+  /**
+   * Raft match index: the highest log index that is known to be stored on the replica. For the leader, this value
+   * is the last log index.
+   */
   readonly matchIndex: number;
-  /** Number of log entries by which the replica trails the leader. */
+  /** Replication lag behind the leader, in log entries. */
   readonly lagEntries: number;
   readonly alive: boolean;
 }
 
 /**
- * Returns the replication progress of each replica of a partition that this broker leads. The leader is listed
- * first and learners last.
+ * Returns the replication progress of each replica of a partition. This broker must be the partition leader. The
+ * leader is listed first and learners are listed last.
  *
  * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER, NO_LEADER.
  */
