@@ -1,6 +1,6 @@
 /**
- * The state machine of the metadata group. Buffers appended commands until Raft commits them, applies them, and
- * decides when a snapshot should replace old entries.
+ * The state machine of the metadata group. Buffers appended commands and applies each command after Raft commits
+ * it. Also decides when to take a snapshot.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -19,18 +19,18 @@ export interface SnapshotPolicy {
    * snapshot.
    */
   readonly retainedEntries: number;
-  /** Number of entries applied since the last snapshot that triggers a new snapshot. */
+  /** A snapshot is taken after this many entries have been applied since the last snapshot. */
   readonly intervalEntries: number;
   /**
-   * Total size of the commands applied since the last snapshot that triggers a new snapshot, regardless of the
-   * entry count.
+   * A snapshot is taken after this many bytes of commands have been applied since the last snapshot, regardless of
+   * the entry count.
    */
   readonly intervalBytes: number;
 }
 
 /**
- * Default snapshot thresholds. Each snapshot contains the full state. One interval of entries is about the size of
- * the state for 1,000 partitions, and replays in milliseconds on restart.
+ * Default snapshot thresholds. Each snapshot contains the full state, which for 1,000 partitions is about as large
+ * as `intervalEntries` log entries. Replaying that many entries on restart takes milliseconds.
  */
 const DEFAULT_SNAPSHOT_POLICY: SnapshotPolicy = {
   retainedEntries: 256,
@@ -70,8 +70,8 @@ export class ClusterLog {
   }
 
   /**
-   * The current cluster metadata. `committedTo` mutates this object, and `restored` replaces it if the snapshot is
-   * newer.
+   * The current cluster metadata. `committedTo` mutates the returned object. `restored` replaces the object when it
+   * loads a newer snapshot.
    */
   get state(): ClusterState {
     return this.#state;
@@ -103,7 +103,7 @@ export class ClusterLog {
     return applied;
   }
 
-  /** Returns the index at which to take the next snapshot, or 0 if no snapshot is due. */
+  /** Returns the log index for the next snapshot, or 0 if no snapshot is due. */
   compactable(): LogIndex {
     const { retainedEntries, intervalEntries, intervalBytes } = this.#policy;
     const behind = this.#committedIndex - this.#compactedIndex - retainedEntries;
@@ -126,17 +126,21 @@ export class ClusterLog {
 
   /**
    * Restores the state from a snapshot. The entries after the snapshot index are then appended again. Entries that
-   * the state already reflects are not applied or reported a second time.
+   * the state already includes are not applied or reported a second time.
    *
-   * If the snapshot is older than the current state, which happens when the leader's snapshot predates this
-   * broker's own, the state is kept. Rolling it back would make the broker recreate deleted topics.
+   * The leader's snapshot can be older than this broker's current state. In that case the current state is kept,
+   * because a rollback would make the broker recreate deleted topics.
    */
   restored({ index, data }: Snapshot): void {
     const { appliedIndex, state } = decodeClusterSnapshot(data);
-    invariant(appliedIndex >= index, "a snapshot's state must cover its index (I14)", {
-      appliedIndex,
-      index,
-    });
+    invariant(
+      appliedIndex >= index,
+      'the applied index of a snapshot must not be below the snapshot index (I14)',
+      {
+        appliedIndex,
+        index,
+      },
+    );
     invariant(index >= this.#committedIndex, 'the applied index must not decrease (I13)', { index });
     if (appliedIndex > this.#stateIndex) {
       this.#state = state;

@@ -15,8 +15,8 @@ import { ClusterState } from './cluster-state.js';
 /** Version of the snapshot format. Increment it when the layout changes. */
 const FORMAT_VERSION = 1;
 /**
- * Size of the prefix that contains the version fields. Reading only this prefix makes the version check
- * constant-time.
+ * Number of leading snapshot bytes that contain the version fields. The version check reads only these bytes, so it
+ * takes constant time.
  */
 const HEAD_BYTES = 128;
 

@@ -1,6 +1,6 @@
 /**
- * The cluster metadata: brokers, topics and replica assignments. Only entries committed by the metadata group
- * modify it.
+ * The cluster metadata: brokers, topics and replica assignments. The metadata changes only when the metadata group
+ * commits an entry.
  */
 import { BrokerNumbers } from './broker-numbers.js';
 import { unreachable } from '../base/invariant.js';
@@ -60,7 +60,10 @@ export class ClusterState {
     return this.#tables.clusterId;
   }
 
-  /** The active feature level. Formats of higher levels must not be written or sent (src/base/feature-level.ts). */
+  /**
+   * The active feature level. Brokers must not write or send formats that require a higher level
+   * (src/base/feature-level.ts).
+   */
   get featureLevel(): number {
     return this.#tables.featureLevel;
   }
@@ -71,8 +74,8 @@ export class ClusterState {
   }
 
   /**
-   * Returns whether the Raft group has an initial leader, meaning that its first replica leads term 1 without an
-   * election.
+   * Returns whether the Raft group has an initial leader. An initial leader is the group's first replica, and leads
+   * term 1 without an election.
    */
   hasInitialLeader(group: RaftGroupId): boolean {
     return group >= this.#tables.firstFoundedGroup;
@@ -84,8 +87,8 @@ export class ClusterState {
   }
 
   /**
-   * Returns a broker's Kafka node ID. If node IDs are not yet stored in the metadata, returns the ID that the
-   * broker will be assigned.
+   * Returns a broker's Kafka node ID. If the metadata does not store node IDs yet, returns the broker's future node
+   * ID.
    */
   brokerNumber(id: BrokerId): number {
     const kept = this.#tables.brokerNumbers.get(id);
@@ -201,7 +204,7 @@ export class ClusterState {
     }
   }
 
-  /** Records a committed membership of the metadata group, stored in the entry at `index`. */
+  /** Records the metadata group's membership from the committed entry at `index`. */
   clusterMembershipCommitted(index: LogIndex, membership: Membership): readonly ClusterChange[] {
     return clusterMembershipCommitted(this.#tables, index, membership).changes;
   }
@@ -218,7 +221,7 @@ function alterTopicConfig(tables: ClusterTables, { topic, set, reset }: AlterTop
   return accepted(tables.putConfig(known, config));
 }
 
-/** Topic and partition under which the metadata group appears in the leadership history. */
+/** Topic name and partition number that identify the metadata group in the leadership history. */
 const CLUSTER_PARTITION = { topic: '__cluster', partition: 0 } as const;
 
 /** Adds reports to the leadership history in arrival order. Ignores reports for deleted Raft groups. */

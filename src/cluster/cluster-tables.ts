@@ -43,7 +43,10 @@ export function rejected(
   return { result: { ok: false, reason, message, metadata }, changes: [] };
 }
 
-/** Feature level at which Kafka node IDs are stored in the metadata and new Raft groups get an initial leader. */
+/**
+ * Minimum feature level for storing Kafka node IDs in the metadata and for giving new Raft groups an initial
+ * leader.
+ */
 const SECOND_LEVEL = 2;
 
 export class ClusterTables {
@@ -53,20 +56,17 @@ export class ClusterTables {
    * The next Raft group ID. IDs are never reused, so a delayed message for a deleted group cannot reach a new one.
    */
   nextGroup = 1;
-  /**
-   * ID of the first Raft group that has an initial leader. Set when the feature level shows that all brokers
-   * support it.
-   */
+  /** ID of the first Raft group that has an initial leader. Set when the cluster reaches feature level 2. */
   firstFoundedGroup = Infinity;
   /** The next producer ID. IDs are never reused. They start at 1 because proto3 JSON omits a zero value. */
   nextProducerId = 1;
   /**
-   * The membership of the metadata group. Until the first membership entry is committed, its index is 0 and its
-   * voters are the initial brokers that have registered.
+   * The membership of the metadata group. Until the first membership entry is committed, `index` is 0 and `voters`
+   * lists the initial brokers that have registered.
    */
   clusterMembership: ReportedMembership = { index: asLogIndex(0), voters: [], learners: [] };
   readonly brokers = new Map<BrokerId, BrokerRegistration>();
-  /** Kafka node IDs. Populated from feature level 2. */
+  /** Kafka node IDs. Empty below feature level 2. */
   brokerNumbers = new BrokerNumbers();
   readonly topics = new Map<string, TopicState>();
   readonly byGroup = new Map<RaftGroupId, PartitionAssignment>();
@@ -148,9 +148,9 @@ export class ClusterTables {
 
   /**
    * Advances broker statuses after an assignment or membership change:
-   * - A `REPLACING` broker that is no longer in any Raft group loses its incarnation and becomes `JOINING`.
-   * - A `JOINING` broker that a late report shows in a Raft group returns to `REPLACING`, because a `JOINING`
-   *   broker must not be a member of any group (B34).
+   * - When a `REPLACING` broker has left all Raft groups, its incarnation is cleared and it becomes `JOINING`.
+   * - If a delayed membership report lists a `JOINING` broker, the broker returns to `REPLACING`. A `JOINING`
+   *   broker must not be a member of any Raft group (B34).
    * - A `REMOVING` broker with no memberships or assignments is deleted.
    */
   advanceBrokerStatuses(): ClusterChange[] {

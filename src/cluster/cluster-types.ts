@@ -7,18 +7,18 @@ import type { TopicOverrides } from './topic-config.js';
 
 /**
  * Lifecycle states of a broker.
- * - `JOINING`: added, but without a registered data directory. The broker has not started yet, or its lost disk has
- *   been removed from all Raft groups.
- * - `ACTIVE`: registered and eligible for replica placement.
- * - `REPLACING`: its disk was declared lost, and leaders are removing it from their Raft groups.
- * - `REMOVING`: not eligible for new replicas. It is deleted when it has no memberships or assignments left.
+ * - `JOINING`: the broker has no registered data directory. Either it has not started yet, or it lost its disk and
+ *   has been removed from all Raft groups.
+ * - `ACTIVE`: the broker is registered and eligible for replica placement.
+ * - `REPLACING`: the broker's disk was declared lost. Leaders are removing the broker from their Raft groups.
+ * - `REMOVING`: the broker gets no new replicas, and is deleted when it has no memberships or assignments left.
  */
 export const BROKER_STATUSES = ['ACTIVE', 'JOINING', 'REPLACING', 'REMOVING'] as const;
 export type BrokerStatus = (typeof BROKER_STATUSES)[number];
 
 export interface BrokerRegistration {
   readonly id: BrokerId;
-  /** UUID of the broker's data directory. Empty while none is registered. */
+  /** UUID of the broker's data directory. Empty if no data directory is registered. */
   readonly incarnation: string;
   /** Advertised client address, as HOST:PORT. Empty until the broker first registers. */
   readonly address: string;
@@ -28,7 +28,7 @@ export interface BrokerRegistration {
   readonly status: BrokerStatus;
 }
 
-/** The latest committed membership of a Raft group that was reported to the cluster metadata. */
+/** A Raft group's latest committed membership, as reported to the metadata group. */
 export interface ReportedMembership extends Membership {
   /** Log index of the membership entry, or 0 for the initial membership. */
   readonly index: LogIndex;
@@ -77,5 +77,8 @@ export type ClusterChange =
   | { readonly kind: 'clusterMembershipChanged'; readonly membership: ReportedMembership }
   /** A user was added or removed, or its grants, tokens or quota changed. */
   | { readonly kind: 'userChanged'; readonly user: string }
-  /** Leader changes were added to the history or updated. They are ordered by sequence number. */
+  /**
+   * Leader changes were added to the leadership history, or existing ones were updated. The changes are ordered by
+   * sequence number.
+   */
   | { readonly kind: 'leadershipRecorded'; readonly leadership: readonly LeadershipChange[] };

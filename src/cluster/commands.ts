@@ -33,9 +33,7 @@ export interface InitCluster {
 export interface RegisterBroker {
   readonly kind: 'registerBroker';
   readonly id: BrokerId;
-  /**
-   * UUID of the broker's data directory. A broker with a different incarnation does not count as the same voter.
-   */
+  /** UUID of the broker's data directory. Raft treats a broker with a different UUID as a different voter. */
   readonly incarnation: string;
   /** Advertised client address, as HOST:PORT. */
   readonly address: string;
@@ -64,7 +62,7 @@ export interface ReplaceBroker {
   readonly id: BrokerId;
 }
 
-/** Creates a topic with the replicas that the controller chose. */
+/** Creates a topic with the replica assignment computed by the controller. */
 export interface CreateTopic {
   readonly kind: 'createTopic';
   readonly topic: string;
@@ -75,7 +73,7 @@ export interface CreateTopic {
   readonly config?: TopicOverrides;
 }
 
-/** Sets topic config overrides and resets others to their defaults. Idempotent. */
+/** Sets topic config overrides, or resets configs to their defaults. Idempotent. */
 export interface AlterTopicConfig {
   readonly kind: 'alterTopicConfig';
   readonly topic: string;
@@ -126,20 +124,23 @@ export interface MembershipChanged {
   readonly learners: readonly BrokerId[];
 }
 
-/** Adds reports from new leaders to the leadership history. Idempotent. */
+/** Adds the leader changes reported by new leaders to the leadership history. Idempotent. */
 export interface RecordLeadership {
   readonly kind: 'recordLeadership';
   readonly changes: readonly LeadershipReport[];
   readonly firstWrites: readonly FirstWriteReport[];
 }
 
-/** Allocates a block of producer IDs to a broker, which assigns them to producers. */
+/** Allocates a block of producer IDs to a broker. The broker then assigns the IDs to producers. */
 export interface TakeProducerIds {
   readonly kind: 'takeProducerIds';
   readonly count: number;
 }
 
-/** Raises the active feature level after every broker supports it. A lower level is ignored. */
+/**
+ * Raises the active feature level after every broker supports the new level. A request for a lower level is
+ * ignored.
+ */
 export interface RaiseFeatureLevel {
   readonly kind: 'raiseFeatureLevel';
   readonly level: number;
@@ -200,7 +201,7 @@ export type ClusterCommand =
   | RevokeToken
   | ChangeGrants;
 
-/** Error reasons with which a metadata command can be rejected. */
+/** Error reasons for a rejected metadata command. */
 export type CommandErrorReason =
   | 'TOPIC_ALREADY_EXISTS'
   | 'UNKNOWN_TOPIC_OR_PARTITION'
@@ -213,7 +214,7 @@ export type CommandErrorReason =
   | 'USER_NOT_FOUND'
   | 'USER_CHANGE_REFUSED';
 
-/** The result of applying a command, which is the same on every broker. */
+/** The result of applying a command. Every broker computes the same result. */
 export type CommandResult =
   /** Success. `firstProducerId` is set if the command allocated producer IDs. */
   | { readonly ok: true; readonly firstProducerId?: number }
@@ -300,8 +301,8 @@ const FIELDS: {
 };
 
 /**
- * Checks a command against `FIELDS`. Unknown fields are not ignored, because the metadata would then diverge
- * between brokers.
+ * Validates a command against `FIELDS`. Unknown fields are rejected, because ignoring them would make the metadata
+ * diverge between brokers.
  */
 function checkCommandFields(command: unknown): UnsupportedFormat | undefined {
   const { kind, ...fields } = fieldsOf(command);

@@ -1,10 +1,10 @@
 /**
- * Computes the desired membership of each Raft group, the brokers that must host its replicas, and whether it has
- * converged.
+ * Computes the desired membership and the replica hosts of each Raft group, and checks whether a group has reached
+ * its desired membership.
  *
- * The leader of a group moves the membership toward `desiredMembers` one change at a time. Memberships are reported
- * to the cluster metadata only after they are committed, so the metadata can lag behind a group but is never ahead
- * of it.
+ * The leader of a group moves the membership toward `desiredMembers` one change at a time. A membership is reported
+ * to the metadata group only after it is committed. The cluster metadata can therefore lag behind a Raft group, but
+ * is never ahead of the group.
  */
 
 import type { BrokerId, RaftGroupId } from '../raft/types.js';
@@ -21,9 +21,9 @@ export interface MembershipView {
 /**
  * Returns the desired voters of a Raft group in order of preference, or an empty list if the group was deleted.
  *
- * `present` lists the current voters of the metadata group and determines their order. Voters that are missing from
- * the metadata are retained, because they are initial brokers that have not registered yet. `present` defaults to
- * the voters recorded in the metadata, but the controller must pass the voters from its own Raft state.
+ * `present` lists the current voters of the metadata group and determines their order. It defaults to the voters
+ * recorded in the metadata, but the controller must pass the voters from its own Raft state. A voter that is
+ * missing from the metadata is retained, because it is an initial broker that has not registered yet.
  */
 export function desiredMembers(
   state: MembershipView,
@@ -34,8 +34,8 @@ export function desiredMembers(
   const assignment = state.assignment(group);
   if (assignment === undefined) return [];
   const inPlace = desiredReplicas(assignment).filter((id) => hasDisk(state, id));
-  // If no target broker has a disk, keep the current replicas. Still drop those with lost disks, so that their
-  // replacement can finish.
+  // If no target broker has a disk, keep the current replicas. Exclude replicas with lost disks, so that those
+  // brokers can be replaced.
   return inPlace.length > 0 ? inPlace : assignment.replicas.filter((id) => hasDisk(state, id));
 }
 
@@ -98,8 +98,8 @@ function holdsPartition(state: MembershipView, id: BrokerId): boolean {
 function desiredMetadataVoters(state: MembershipView, present: readonly BrokerId[]): readonly BrokerId[] {
   const stays = (id: BrokerId): boolean => {
     const status = state.brokers.get(id)?.status;
-    // A broker that is being removed remains a voter while it hosts partitions, because it needs their metadata
-    // updates.
+    // A broker that is being removed remains a voter of the metadata group while it hosts partitions, because the
+    // broker still needs metadata updates.
     return (
       status === undefined || status === 'ACTIVE' || (status === 'REMOVING' && holdsPartition(state, id))
     );

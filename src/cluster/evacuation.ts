@@ -1,9 +1,12 @@
 /**
  * Plans the reassignments that move all replicas off a broker that is being removed.
  *
- * Each replacement takes the removed broker's position in the replica list, and the other replicas stay in place.
- * Candidates are ranked by liveness, then by whether their rack is new to the partition, then by fewest replicas.
- * Ties go to the broker that was added first.
+ * The replacement broker takes the removed broker's position in the replica list, and the other replicas stay in
+ * place. Candidates are ranked by these criteria, in order:
+ * 1. The broker is alive.
+ * 2. The broker's rack has no replica of the partition.
+ * 3. The broker has the fewest replicas.
+ * 4. The broker was added first.
  */
 
 import type { BrokerId } from '../raft/types.js';
@@ -18,14 +21,14 @@ export interface Move {
   readonly replicas: readonly BrokerId[];
 }
 
-/** A partition for which no replacement broker is available. */
+/** A partition that cannot be moved because no replacement broker is available. */
 export interface Stranded {
   readonly stranded: PartitionAssignment;
 }
 
 /**
- * Returns a reassignment for every partition assigned to `leaving`, ordered by Raft group ID, or the first
- * partition that cannot be moved.
+ * Returns a reassignment for every partition assigned to `leaving`, ordered by Raft group ID. If a partition cannot
+ * be moved, returns that partition instead.
  */
 export function planEvacuation(
   state: ClusterState,

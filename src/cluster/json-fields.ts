@@ -1,4 +1,4 @@
-/** Helpers for inspecting JSON whose schema is unknown because a later release may have written it. */
+/** Helpers for inspecting JSON that may have an unknown schema, such as data written by a later release. */
 
 import { decodeUtf8 } from '../records/utf8.js';
 

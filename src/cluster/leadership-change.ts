@@ -32,7 +32,7 @@ export interface LeadershipPhases {
   readonly electUs: number | undefined;
   /** Time from winning the election until the first entry of the term was committed. */
   readonly commitUs: number;
-  /** Time for which writes were blocked during a leadership transfer. Undefined if there was no transfer. */
+  /** How long writes were blocked during a leadership transfer. Undefined if there was no transfer. */
   readonly blockedUs: number | undefined;
 }
 
@@ -41,7 +41,7 @@ export interface LeadershipReport extends LeadershipPhases {
   readonly group: RaftGroupId;
   readonly term: number;
   readonly leader: BrokerId;
-  /** ID of the previous leader. Empty if there was none or it is unknown. */
+  /** ID of the previous leader. Empty if the previous leader is unknown or the group had no leader. */
   readonly previousLeader: BrokerId;
   /** Term of the previous leader, or 0 if there was none. */
   readonly previousTerm: number;
@@ -50,14 +50,17 @@ export interface LeadershipReport extends LeadershipPhases {
   readonly changedAtMs: number;
 }
 
-/** A follow-up report of the time from a new leader's first commit to its first acknowledged client write. */
+/**
+ * A new leader's follow-up report. It gives the time between the leader's first commit and the first acknowledged
+ * client write.
+ */
 export interface FirstWriteReport {
   readonly group: RaftGroupId;
   readonly term: number;
   readonly firstWriteUs: number;
 }
 
-/** An entry in the leadership history. It is retained after its topic is deleted. */
+/** An entry in the leadership history. Deleting a topic does not delete its entries. */
 export interface LeadershipChange extends LeadershipReport {
   /** Cluster-wide sequence number, starting at 1. */
   readonly sequence: number;

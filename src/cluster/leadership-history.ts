@@ -1,8 +1,8 @@
 /**
- * The recent leader changes of all Raft groups, in the order in which the metadata group committed them.
+ * The recent leader changes of all Raft groups, in commit order.
  *
- * The history is part of the cluster metadata, so it survives broker failures and is identical on all brokers.
- * Sequence numbers are assigned when the commands are applied. Duplicate reports are ignored.
+ * The history is part of the cluster metadata, so it survives broker failures and is identical on all brokers. A
+ * change gets its sequence number when the metadata command is applied. Duplicate reports are ignored.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -27,7 +27,7 @@ export type LeadershipHistoryView = Pick<
 export interface HistoryParts {
   readonly lastSequence: number;
   readonly trimmedSequence: number;
-  /** The highest evicted term of each Raft group. */
+  /** For each Raft group, the highest term among the changes evicted from the history. */
   readonly floors: Iterable<readonly [RaftGroupId, number]>;
   /** The retained changes in ascending sequence order. */
   readonly changes: Iterable<LeadershipChange>;
@@ -40,15 +40,15 @@ export class LeadershipHistory {
   /** Changes keyed by sequence number. Insertion order is ascending. */
   readonly #changes = new Map<number, LeadershipChange>();
   /**
-   * Lower bound of the retained sequence numbers. Tracked separately because finding the first key of a Map scans
-   * its deleted slots.
+   * Lower bound of the retained sequence numbers. Cached because finding the first key of a Map requires scanning
+   * past deleted entries.
    */
   #firstSequence = 0;
   /** Sequence numbers of each Raft group's changes, in ascending order. */
   readonly #ofGroup = new Map<RaftGroupId, number[]>();
   /**
-   * The highest evicted term of each Raft group. Reports at or below it are ignored, so that a retry cannot restore
-   * an evicted change.
+   * For each Raft group, the highest term among the evicted changes. Reports up to this term are ignored, so that a
+   * retried report cannot restore an evicted change.
    */
   readonly #floors = new Map<RaftGroupId, number>();
 
@@ -62,7 +62,7 @@ export class LeadershipHistory {
     for (const change of changes) history.#put(change);
     invariant(
       history.#lastSequence <= lastSequence,
-      'a change must not have a sequence number above the last sequence number',
+      'the sequence number of a leader change must not exceed the last sequence number',
       { lastSequence },
     );
     history.#lastSequence = lastSequence;
@@ -84,7 +84,7 @@ export class LeadershipHistory {
     return this.#lastSequence;
   }
 
-  /** The highest evicted sequence number. All later changes are retained, without gaps. */
+  /** The highest sequence number evicted from the history. All later changes are retained, without gaps. */
   get trimmedSequence(): number {
     return this.#trimmedSequence;
   }
@@ -97,7 +97,7 @@ export class LeadershipHistory {
    * Adds a report to the history and returns the new entry. Returns undefined if the report is a duplicate or is
    * too old to retain.
    *
-   * @param exists Returns false for a deleted Raft group, which sends no more reports.
+   * @param exists Returns whether a Raft group still exists. A deleted group sends no more reports.
    */
   record(
     report: LeadershipReport,
@@ -106,8 +106,8 @@ export class LeadershipHistory {
   ): LeadershipChange | undefined {
     const { group, term } = report;
     if (term <= (this.#floors.get(group) ?? 0) || this.find(group, term) !== undefined) return undefined;
-    // Copy each field explicitly: JSON omits undefined fields, and an object spread costs V8 25 us for each of
-    // thousands of reports.
+    // Copy each field explicitly, because parsed JSON lacks the undefined fields. An object spread would also cost
+    // 25 us per report, and a batch can contain thousands of reports.
     const change = {
       sequence: this.#lastSequence + 1,
       topic,
@@ -133,8 +133,8 @@ export class LeadershipHistory {
   }
 
   /**
-   * Adds the first-write latency to a change and returns the change. Returns undefined if the latency is already
-   * set or the change is not retained.
+   * Sets the first-write latency of a leader change and returns the change. Returns undefined if the latency is
+   * already set or the change is not in the history.
    */
   firstWrite({ group, term, firstWriteUs }: FirstWriteReport): LeadershipChange | undefined {
     const known = this.find(group, term);
@@ -145,7 +145,7 @@ export class LeadershipHistory {
   }
 
   find(group: RaftGroupId, term: number): LeadershipChange | undefined {
-    // Avoid allocating an array, because this runs for each of thousands of reports in a batch.
+    // Avoid allocating an array. This code runs once per report, and a batch can contain thousands of reports.
     for (const sequence of this.#ofGroup.get(group) ?? []) {
       const change = this.#changes.get(sequence);
       if (change?.term === term) return change;
@@ -173,8 +173,8 @@ export class LeadershipHistory {
   }
 
   /**
-   * Drops the deduplication state of a deleted Raft group. Its changes remain in the history until they are
-   * evicted.
+   * Drops the deduplication state of a deleted Raft group. The group's leader changes remain in the history until
+   * they are evicted.
    */
   groupDeleted(group: RaftGroupId): void {
     this.#floors.delete(group);

@@ -13,7 +13,7 @@ type ChangeJson = readonly (string | number | null)[];
 export interface LeadershipHistoryJson {
   readonly last: number;
   readonly trimmed: number;
-  /** Pairs of Raft group ID and highest evicted term. */
+  /** Pairs of a Raft group ID and the highest term among that group's evicted leader changes. */
   readonly floors: readonly (readonly number[])[];
   readonly changes: readonly ChangeJson[];
 }
@@ -37,13 +37,13 @@ export function historyFromJson(json: unknown): LeadershipHistory {
   const { last, trimmed, floors, changes } = json as Readonly<Record<string, unknown>>;
   invariant(
     Array.isArray(floors) && Array.isArray(changes),
-    'the leadership history must contain the floors and changes arrays',
+    'the leadership history must contain the arrays "floors" and "changes"',
   );
   return LeadershipHistory.of({
     lastSequence: count(last),
     trimmedSequence: count(trimmed),
     floors: floors.map((each: unknown) => {
-      invariant(Array.isArray(each), 'a leadership history floor must be an array');
+      invariant(Array.isArray(each), 'each element of "floors" in the leadership history must be an array');
       return [asRaftGroupId(count(each[0])), count(each[1])] as const;
     }),
     changes: changes.map(changeFromJson),

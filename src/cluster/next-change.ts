@@ -6,28 +6,33 @@ import type { BrokerId } from '../raft/types.js';
 /** The leader's view of its Raft group's membership, replication progress and peer liveness. */
 export interface Members extends Membership {
   readonly leader: BrokerId;
-  /** Returns whether the learner is alive and caught up enough to be promoted. */
+  /** Returns whether the learner is alive and has replicated enough of the log to be promoted to voter. */
   isCaughtUp(learner: BrokerId): boolean;
   isAlive(broker: BrokerId): boolean;
 }
 
 export type NextChange =
   | { readonly kind: 'propose'; readonly membership: Membership }
-  /** The leader must be removed, so it first transfers leadership to a voter that will remain. */
+  /**
+   * The leader itself must be removed from the group. It must first transfer leadership to a voter that will
+   * remain.
+   */
   | { readonly kind: 'handOver' }
   /** No change is possible until a learner catches up or a broker starts. */
   | { readonly kind: 'wait' }
   | { readonly kind: 'done' };
 
 /**
- * Returns the next membership change, which adds or removes at most one voter (Ongaro's thesis, section 4.1). The
- * first rule that applies is used:
+ * Returns the next membership change. A change adds or removes at most one voter (Ongaro's thesis, section 4.1).
+ * The first matching rule applies:
  * 1. Remove unwanted learners and add all missing brokers as learners, in one change.
- * 2. If there are more voters than desired, remove an unwanted voter, preferring one that is down. A live voter is
- *    removed only if a desired broker is already a voter. The voter count therefore never falls below both the
- *    original and the desired count, and the last old voter stays until a new one is promoted.
+ * 2. If there are more voters than desired, remove an unwanted voter, preferring a voter that is down. A live voter
+ *    is removed only if a desired broker is already a voter.
  * 3. Promote a learner that has caught up.
  * 4. Reorder the voters by preference.
+ *
+ * The voter count never falls below the smaller of the original count and the desired count. The last old voter
+ * stays until a new voter is promoted.
  *
  * @param desired - The desired voters in order of preference. Must not be empty.
  */
@@ -77,7 +82,7 @@ function removal(
     : undefined;
 }
 
-/** Orders voters by preference, with the voters that are to be removed last. */
+/** Sorts voters by preference. Voters that will be removed come last. */
 function inOrder(voters: readonly BrokerId[], desired: readonly BrokerId[]): readonly BrokerId[] {
   const wanted = desired.filter((id) => voters.includes(id));
   return [...wanted, ...voters.filter((id) => !desired.includes(id))];

@@ -1,10 +1,11 @@
 /**
  * Assigns replicas to new partitions.
  *
- * The preferred leader is the live broker that is the preferred leader of the fewest partitions. Followers are
- * chosen by unused rack, then by fewest replicas, then round-robin starting after the leader. The second replica is
- * the follower that is least often second to this leader, so that a failed broker's leaderships spread over all
- * other brokers.
+ * The live broker with the fewest preferred leaderships becomes the preferred leader. Followers are ranked by
+ * unused rack, then by fewest replicas, then round-robin starting after the leader.
+ *
+ * The second replica takes over when the leader fails. Each leader's partitions get different second replicas where
+ * possible, so that a failover spreads the load over all other brokers.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -17,14 +18,14 @@ export interface Candidate {
   readonly alive: boolean;
   readonly leaderCount: number;
   readonly replicaCount: number;
-  /**
-   * For the partitions whose preferred leader is this broker, the number in which each other broker is the second
-   * replica.
-   */
+  /** Number of partitions that have this broker as their preferred leader, grouped by second replica. */
   readonly successors: ReadonlyMap<BrokerId, number>;
 }
 
-/** Returns the placement candidate for each of `ids`, with its current replica and preferred leader counts. */
+/**
+ * Returns a placement candidate for each broker in `ids`. A candidate includes the broker's replica count and
+ * preferred leader count.
+ */
 export function candidatesOf(
   state: ClusterState,
   ids: readonly BrokerId[],
@@ -98,7 +99,10 @@ function placeOne(loads: Load[], replicationFactor: number): BrokerId[] {
   return [leader.id, ...orderFollowers(leader, chosen.slice(1))];
 }
 
-/** Orders the followers so that the one that is least often second to this leader comes first. */
+/**
+ * Chooses the second replica and puts it first in the follower list. Picks the follower that is the second replica
+ * of the fewest partitions of this leader.
+ */
 function orderFollowers({ successors }: Load, followers: readonly Load[]): readonly BrokerId[] {
   const times = ({ id }: Load): number => successors.get(id) ?? 0;
   const ids = followers.toSorted((a, b) => times(a) - times(b)).map(({ id }) => id);

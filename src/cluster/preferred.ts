@@ -12,7 +12,8 @@ import { desiredMembers, type MembershipView, desiredReplicas } from './desired.
 /**
  * Returns the preferred leader of a Raft group, or undefined if the group was deleted.
  *
- * @param voters - The current voters as known to the leader. They determine the order for the metadata group.
+ * @param voters - The current voters as known to the leader. For the metadata group, this list determines the
+ * preference order.
  */
 export function preferredLeader(
   state: MembershipView,
@@ -27,13 +28,13 @@ export function preferredLeader(
 /** Counts of the partitions that have a given broker as their preferred leader. */
 export interface LeaderSpread {
   readonly preferred: number;
-  /** Number of those partitions that have another leader or no leader. */
+  /** Number of this broker's preferred partitions that currently have a different leader or no leader. */
   readonly ledElsewhere: number;
 }
 
 /**
- * Returns the partition counts for each preferred leader. Excludes the metadata group and brokers that are not a
- * preferred leader.
+ * Returns partition counts, grouped by preferred leader. The metadata group is not counted. A broker is omitted if
+ * it is not the preferred leader of any partition.
  */
 export function leaderSpread(
   assignments: Iterable<PartitionAssignment>,

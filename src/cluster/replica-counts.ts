@@ -1,4 +1,4 @@
-/** Incrementally maintained counts of the replicas and preferred leaderships of each broker. */
+/** Per-broker counts of replicas and preferred leaders, updated incrementally. */
 
 import type { BrokerId } from '../raft/types.js';
 import type { PartitionAssignment } from './cluster-types.js';

@@ -2,8 +2,8 @@
  * Topic configs: names, units, ranges and defaults.
  *
  * Names and units match Kafka's, with underscores in place of dots. All but two defaults also match. A topic stores
- * only its overrides, so a default that changes in a later release applies to every topic that does not override
- * it.
+ * only its overrides. If a later release changes a default, the new default applies to every topic without an
+ * override.
  */
 
 import { FEATURE_LEVEL_FIRST } from '../base/feature-level.js';
@@ -18,13 +18,13 @@ export interface TopicConfigRow {
   readonly min: number;
   readonly max: number;
   readonly default: number;
-  /** Minimum feature level at which the config can be set. Absent if the first release supports it. */
+  /** Minimum feature level required to set the config. Absent if every release supports the config. */
   readonly featureLevel?: number;
 }
 
 export const TOPIC_CONFIG = {
   /**
-   * Size limit of a partition. The oldest records are deleted as long as at least this many bytes remain. -1 means
+   * Maximum size of a partition. Retention deletes the oldest records, but keeps at least this many bytes. -1 means
    * no limit.
    */
   retention_bytes: { unit: 'bytes', min: UNLIMITED, max: Number.MAX_SAFE_INTEGER, default: UNLIMITED },
@@ -42,7 +42,7 @@ export const TOPIC_CONFIG = {
    * count.
    */
   min_insync_replicas: { unit: 'replicas', min: 1, max: BROKERS_MAX, default: 1 },
-  /** Time after a consumer group's last commit at which its offsets expire. -1 means never. */
+  /** How long to retain a consumer group's offsets after its last commit. -1 means that offsets never expire. */
   offsets_retention_ms: {
     unit: 'ms',
     min: UNLIMITED,
@@ -50,11 +50,11 @@ export const TOPIC_CONFIG = {
     default: UNLIMITED,
     featureLevel: 2,
   },
-  /** Whether old records are deleted, compacted or both. See `TOPIC_CHOICES`. */
+  /** The cleanup policy: `delete`, `compact` or `compact,delete`. See `TOPIC_CHOICES`. */
   cleanup_policy: { unit: 'policy', min: 0, max: 2, default: 0, featureLevel: 2 },
   /**
-   * Time to retain a tombstone after compaction has removed the records it deletes, so that consumers can still
-   * read it. Defaults to 1 day.
+   * How long to retain a tombstone after log compaction has removed the earlier records with its key. The delay
+   * gives consumers time to read the tombstone. Defaults to 1 day.
    */
   delete_retention_ms: {
     unit: 'ms',
@@ -64,7 +64,7 @@ export const TOPIC_CONFIG = {
     featureLevel: 2,
   },
   /**
-   * Percentage of uncompacted data at which a partition is compacted. A value of 50 equals Kafka's
+   * Minimum percentage of uncompacted (dirty) data that triggers log compaction. A value of 50 equals Kafka's
    * `min.cleanable.dirty.ratio` of 0.5.
    */
   min_cleanable_dirty_percent: { unit: 'percent', min: 0, max: 100, default: 50, featureLevel: 2 },
@@ -77,8 +77,10 @@ export const TOPIC_CONFIG = {
 /**
  * Kafka's names for the values of enumerated configs. The stored value is the index in the list.
  *
- * - cleanup_policy: delete records beyond the retention limits, retain the latest record for each key, or do both.
- * - message_timestamp_type: use the producer's timestamp, or the time at which the leader appended the record.
+ * - cleanup_policy: `delete` removes records beyond the retention limits. `compact` retains the latest record for
+ *   each key.
+ * - message_timestamp_type: `CreateTime` uses the producer's timestamp. `LogAppendTime` uses the leader's append
+ *   time.
  */
 export const TOPIC_CHOICES: Readonly<Partial<Record<string, readonly string[]>>> = {
   cleanup_policy: ['delete', 'compact', 'compact,delete'],
@@ -89,8 +91,8 @@ const COMPACT = 1;
 const LOG_APPEND_TIME = 1;
 
 /**
- * Converts the Kafka name of an enumerated value to its number, or returns undefined if it is invalid.
- * Comma-separated words can be in any order.
+ * Converts a value of an enumerated config from its Kafka name to its stored number. Returns undefined if the name
+ * is invalid. The items of a comma-separated value can be in any order.
  */
 export function choiceOf(name: string, text: string): number | undefined {
   const words = text.split(',').map((word) => word.trim());
@@ -157,7 +159,7 @@ export function effectiveTopicConfig(overrides: TopicOverrides): TopicConfig {
 
 /**
  * Returns `overrides` with `set` applied and `reset` removed. The key order is fixed, so that all brokers serialize
- * it identically.
+ * the result identically.
  */
 export function alterOverrides(
   overrides: TopicOverrides,

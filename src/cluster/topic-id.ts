@@ -1,12 +1,12 @@
 /**
  * Topic IDs, which distinguish a recreated topic from an earlier topic with the same name.
  *
- * A topic ID is the cluster's UUID plus the Raft group ID of partition 0. Raft group IDs are never reused, so every
- * broker derives the same unique ID and can tell which of two topics is newer.
+ * A topic ID is the sum of the cluster's UUID and the Raft group ID of partition 0, so every broker derives the
+ * same ID. Raft group IDs increase and are never reused. Topic IDs are therefore unique and ordered by creation.
  */
 import { asRaftGroupId, type RaftGroupId } from '../raft/types.js';
 
-/** Number of hexadecimal digits in the last (node) field of a UUID, to which the Raft group ID is added. */
+/** Number of hexadecimal digits in the last (node) field of a UUID. The Raft group ID is added to this field. */
 const NODE_DIGITS = 12;
 const NODES = 16 ** NODE_DIGITS;
 

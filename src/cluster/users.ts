@@ -2,7 +2,7 @@
 
 import { fieldsOf } from './json-fields.js';
 
-/** The permissions that can be granted. `PERMISSION_RESOURCE_TYPE` gives the resource type of each. */
+/** The permissions that can be granted. `PERMISSION_RESOURCE_TYPE` maps each permission to its resource type. */
 export const PERMISSIONS = ['read', 'write', 'manage', 'use', 'monitor', 'admin'] as const;
 export type Right = (typeof PERMISSIONS)[number];
 
@@ -41,7 +41,10 @@ export interface User {
   readonly user: string;
   readonly grants: readonly Grant[];
   readonly tokens: readonly TokenRecord[];
-  /** Quota in bytes per second, applied per broker to produce and to fetch traffic. 0 means unlimited. */
+  /**
+   * Quota in bytes per second. Each broker enforces the quota on produce traffic and on fetch traffic. 0 means
+   * unlimited.
+   */
   readonly bytesPerSecond: number;
 }
 
@@ -60,7 +63,7 @@ export function newUser(user: string): User {
 
 export class Users {
   readonly #of = new Map<string, User>();
-  /** User names keyed by the SHA-256 hash of each token. */
+  /** Maps the SHA-256 hash of a token to the name of the token's owner. */
   readonly #byToken = new Map<string, string>();
 
   get size(): number {

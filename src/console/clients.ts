@@ -1,4 +1,4 @@
-/** Pool of SDK clients, one per console user. A client is created on demand and closed when it has been idle. */
+/** Pool of SDK clients, one per console user. A client is created on demand and closed after an idle timeout. */
 
 import type { BellwetherClient } from '../client/index.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
@@ -6,16 +6,16 @@ import { BellwetherError } from '../errors/bellwether-error.js';
 /** Maximum number of concurrent console users. */
 const CLIENTS_MAX = 16;
 /**
- * Maximum number of concurrent requests and event streams across all users. It is below the HTTP listener's
- * connection limit, so that health probes can still connect.
+ * Maximum number of concurrent requests and event streams across all users. This limit is lower than the HTTP
+ * listener's connection limit, so that health probes can still connect.
  */
 const USES_MAX = 64;
 /**
- * Maximum number of event streams, one per open page. It is below `USES_MAX`, so that open pages can still send
- * requests.
+ * Maximum number of event streams. Each open browser tab uses one stream. This limit is lower than `USES_MAX`, so
+ * that open tabs can still send requests.
  */
 const STREAMS_MAX = 40;
-/** Time after which an unused client is closed. An open page polls more often than this. */
+/** Idle timeout of an SDK client. An open browser tab polls often enough to keep its client open. */
 const IDLE_MS_MAX = 10_000;
 
 /**
@@ -29,7 +29,7 @@ export interface UserCredentials {
 
 export interface ClientLease {
   readonly client: BellwetherClient;
-  /** Returns the client to the pool. The caller must call it when it has finished with the client. */
+  /** Returns the client to the pool. Must be called when the client is no longer needed. */
   readonly release: () => void;
 }
 

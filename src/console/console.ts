@@ -18,21 +18,23 @@ import { requestToken, tokenCookie } from './token-cookie.js';
 
 const API = '/console/api/';
 
-/** Maximum request body size of an API call. It fits a record batch of the maximum size, encoded in hexadecimal. */
+/**
+ * Maximum request body size of an API call. Large enough for a maximum-size record batch in hexadecimal encoding.
+ */
 const BODY_BYTES_MAX = 2_500_000;
-/** Maximum request body size of a login. It is small because unauthenticated clients can send this request. */
+/** Maximum body size of a login request. The limit is low because login requests are unauthenticated. */
 const LOGIN_BYTES_MAX = 1_024;
 
 /**
- * Time for which a cluster map is cached and shared among one user's open pages. Building a map is expensive with
- * thousands of partitions.
+ * Time to live of a cached cluster map. All browser tabs of a user share the cached map, because building a map of
+ * thousands of partitions is expensive.
  */
 const MAP_AGE_MS_MAX = 50;
 
 export interface Visitor {
   /** Name of the authenticated user, or undefined for an unauthenticated visitor. */
   readonly user: string | undefined;
-  /** Whether the visitor may access cluster data. Other visitors can only load the page and log in. */
+  /** Whether the visitor may access cluster data. If false, the visitor can only load the page and log in. */
   readonly isAdmitted: boolean;
 }
 
@@ -87,7 +89,7 @@ export class Console implements Pick<Site, 'reply'> {
     checkOrigin(request);
     const caller = { ...request.caller, ...requestToken(request) };
     const visitor = this.#options.identify(caller);
-    /** All unauthenticated callers share one anonymous client, even if they present an invalid token. */
+    /** All unauthenticated callers share one anonymous client, including callers with an invalid token. */
     const credentials = visitor.user === undefined ? {} : caller;
     if (request.method === 'POST') return this.#handlePost(request, name, credentials, visitor);
     if (request.method !== 'GET') throw notFound(request);

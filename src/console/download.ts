@@ -5,9 +5,9 @@ import { BellwetherError } from '../errors/bellwether-error.js';
 import type { HttpResponse } from '../http/http-server.js';
 
 /**
- * Returns the value of the record that the `topic`, `partition` and `offset` query parameters identify.
- * @throws BellwetherError OFFSET_OUT_OF_RANGE if there is no record at the offset, or any error of the SDK's
- * `fetch`.
+ * Returns the value of one record. The `topic`, `partition` and `offset` query parameters select the record.
+ * @throws BellwetherError OFFSET_OUT_OF_RANGE if there is no record at the offset. Errors from the SDK's `fetch`
+ * are propagated.
  */
 export async function download(client: BellwetherClient, query: URLSearchParams): Promise<HttpResponse> {
   const topic = query.get('topic') ?? '';

@@ -8,13 +8,13 @@ import { BellwetherError } from '../errors/bellwether-error.js';
 import type { ClusterMap } from '../service/cluster/cluster-map.js';
 
 /**
- * Interval between checks of the cluster map. Each check sends either the map or a keep-alive comment, so a client
- * that has stopped reading is detected by its unread data.
+ * Interval between checks of the cluster map. Each check sends either the map or a keepalive comment. If a client
+ * stops reading, this data accumulates and the server detects the stalled client.
  */
 const MAP_CHECK_INTERVAL_MS = 1_000;
 /**
- * Maximum delay before the cluster map is checked after a leader change. The change may indicate a broker failure,
- * which only the map reports.
+ * Maximum delay between a leader change and the next check of the cluster map. A leader change may indicate a
+ * broker failure, and only the map shows broker failures.
  */
 const MAP_CHECK_AFTER_CHANGE_MS = 100;
 /** Time that the browser waits before it reconnects. */
@@ -22,7 +22,10 @@ const RETRY_MS = 500;
 
 export interface EventSources {
   readonly client: BellwetherClient;
-  /** Sequence number after which to stream leader changes. If undefined, only future changes are streamed. */
+  /**
+   * The stream starts with the first leader change after this sequence number. If undefined, only future changes
+   * are streamed.
+   */
   readonly afterSequence: number | undefined;
   readonly map: () => Promise<ClusterMap>;
   readonly signal: AbortSignal;
@@ -70,8 +73,8 @@ function event(name: string, data: object): string {
 }
 
 /**
- * Returns a fingerprint of the parts of the cluster map that leader change events do not update. For each partition
- * it includes whether there is a leader, but not which broker it is.
+ * Returns a fingerprint for detecting changes to the cluster map. The fingerprint includes whether each partition
+ * has a leader. It excludes the leader's ID, because leader change events already report that ID.
  */
 function fingerprintOf({ brokers, alive, controller, topics }: ClusterMap): string {
   const outlines = topics.map(({ name, leaders, preferred }) => [
@@ -82,7 +85,7 @@ function fingerprintOf({ brokers, alive, controller, topics }: ClusterMap): stri
   return JSON.stringify([brokers, alive, controller, outlines]);
 }
 
-/** Wraps a stream of leader changes so that it can be polled with a timeout without losing a change. */
+/** Polls a stream of leader changes with a timeout. A timeout does not cause a change to be lost. */
 class ChangePoller {
   readonly #changes: AsyncIterator<LeadershipChange>;
   #arrived: IteratorResult<LeadershipChange> | undefined;

@@ -1,6 +1,6 @@
 /**
- * Protects the console against cross-site request forgery (CSRF) and DNS rebinding. Any web page can make a browser
- * send requests to a console that the browser can reach. With DNS rebinding, the page can also read the responses.
+ * Protects the console against cross-site request forgery (CSRF) and DNS rebinding. A malicious website can make a
+ * user's browser send requests to the console. With DNS rebinding, the website can also read the responses.
  */
 
 import { isIP } from 'node:net';
@@ -8,14 +8,14 @@ import { BellwetherError } from '../errors/bellwether-error.js';
 import type { HttpRequest } from '../http/http-server.js';
 
 /**
- * Custom header that every POST request must carry. A cross-origin script could send it only after a CORS
- * preflight, which the console never approves.
+ * CSRF protection header, required on every POST request. A cross-origin script needs a successful CORS preflight
+ * to send a custom header, and the console rejects all preflights.
  */
 export const CSRF_HEADER = 'x-bellwether-console';
 
 /**
- * Validates the Host header to prevent DNS rebinding, in which requests still carry the attacker's host name. IP
- * addresses cannot be rebound, so they are always accepted.
+ * Validates the Host header to prevent DNS rebinding. In a rebinding attack, the header contains the attacker's
+ * host name. IP addresses cannot be rebound, so they are always accepted.
  *
  * @throws BellwetherError PERMISSION_DENIED if the host name is not in `hosts`.
  */

@@ -75,9 +75,8 @@ function effectOf(name: string): Effect | undefined {
 }
 
 /**
- * Calls an SDK method and converts its result for the page.
- * @throws BellwetherError PERMISSION_DENIED if the method modifies state and the console is read-only, or any error
- * of the SDK method.
+ * Calls an SDK method and converts the result for the browser. Errors from the SDK method are propagated.
+ * @throws BellwetherError PERMISSION_DENIED if the method modifies state and the console is read-only.
  */
 export async function callMethod(
   client: BellwetherClient,
@@ -95,8 +94,8 @@ export async function callMethod(
 }
 
 /**
- * Replaces the peer addresses in a result with client addresses. The console connects to peer listeners, so brokers
- * return peer addresses, but users expect the client addresses.
+ * Replaces the inter-broker addresses in a result with advertised client addresses. Brokers return inter-broker
+ * addresses because the console connects to their peer listeners.
  */
 function withClientAddresses(result: unknown, clientAddress: MethodCall['clientAddress']): unknown {
   if (Array.isArray(result)) return result.map((each) => withClientAddresses(each, clientAddress));

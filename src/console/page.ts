@@ -1,4 +1,4 @@
-/** Serves the console's static files, which `npm run build` generates from console/. */
+/** Serves the console's static files. `npm run build` generates these files from the sources in console/. */
 
 import { readFile } from 'node:fs/promises';
 import { extname } from 'node:path';
@@ -27,15 +27,16 @@ const BUILD_DIRECTORY = new URL(
 );
 
 /**
- * Serves a path under /console/. An asset path returns that file, and any view's URL returns index.html for
- * client-side routing.
+ * Serves a path under /console/. Returns the requested file for an asset path. Returns index.html for other paths,
+ * to support client-side routing.
  */
 export async function servePage(
   { path, headers }: Pick<HttpRequest, 'path' | 'headers'>,
   directory = BUILD_DIRECTORY,
 ): Promise<HttpResponse> {
   const [, asset] = /^\/console\/assets\/([\w-][\w.-]*)$/.exec(path) ?? [];
-  // A dot indicates a file name only in the first path segment. In later segments it may be part of a topic name.
+  // Treat a path as a file name only if the dot is in the first segment. A dot in a later segment may be part of a
+  // topic name.
   if (asset === undefined && /^\/console\/([^/]*\.[^/]*|assets\/.*)$/.test(path)) return notFound(path);
   const file = asset === undefined ? 'index.html' : `assets/${asset}`;
   const gzipped = /\bgzip\b/.test(String(headers['accept-encoding']))

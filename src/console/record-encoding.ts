@@ -19,7 +19,7 @@ export function encodeBytes(bytes: Uint8Array | undefined): EncodedBytes | null 
   const prefix = bytes.subarray(0, ENCODED_BYTES_MAX);
   const whole = bytes.length > prefix.length ? { bytes: bytes.length } : {};
   if (!isUtf8(bytes)) return { hex: Buffer.from(prefix).toString('hex'), ...whole };
-  // Streaming mode drops a trailing multi-byte character that the truncation split.
+  // If truncation split a multi-byte character, decoding in streaming mode drops the incomplete character.
   const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(prefix, { stream: true });
   return { text, ...whole };
 }
@@ -39,8 +39,8 @@ function encodeRecord({ offset, key, value, headers, timestampMs }: ConsumedReco
 }
 
 /**
- * Decodes records from the page into the SDK's format. Input that is not an array of objects is passed through for
- * the SDK to reject.
+ * Converts records sent by the browser to the SDK's format. Input that is not an array of objects is returned
+ * unchanged, and the SDK then rejects it.
  */
 export function decodeRecords(records: unknown): unknown {
   return Array.isArray(records) ? records.map(decodeRecord) : records;

@@ -41,8 +41,8 @@ export function errorResponse(error: unknown, onInternalError: (error: unknown) 
 }
 
 /**
- * Replaces a gRPC UNIMPLEMENTED error with upgrade advice. The console calls the client API on the peer listener,
- * and brokers of the first release do not serve it there.
+ * Replaces a gRPC UNIMPLEMENTED error with an error that recommends an upgrade. The console calls the client API
+ * through the peer listener, and brokers that run the first release do not support such calls.
  */
 function withUpgradeAdvice(error: BellwetherError): BellwetherError {
   if (error.metadata['grpc_code'] !== String(GRPC_CODE.UNIMPLEMENTED)) return error;

@@ -12,9 +12,9 @@ export function requestToken({ caller, headers: { cookie = '' } }: HttpRequest):
 }
 
 /**
- * Returns the Set-Cookie header that stores a token until the browser closes, or clears it if `token` is undefined.
- * The cookie is also marked Secure if the origin is HTTPS, because a proxy may terminate TLS in front of the
- * broker.
+ * Returns the Set-Cookie header that stores a token in a session cookie. If `token` is undefined, the header clears
+ * the cookie. An HTTPS origin gets a Secure cookie even if the broker does not use TLS, because a proxy may
+ * terminate TLS.
  */
 export function tokenCookie(
   { caller, headers: { origin = '' } }: HttpRequest,

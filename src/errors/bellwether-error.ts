@@ -14,7 +14,7 @@ export interface LeaderHint {
   readonly leader: string;
   /** Advertised client address of the leader, as HOST:PORT. */
   readonly address: string;
-  /** Term (leader epoch) of the leader. Use the hint only if this term is newer than the term you already know. */
+  /** Term (leader epoch) of the leader. Ignore the hint unless this term is higher than the cached term. */
   readonly term: number;
 }
 
@@ -57,7 +57,7 @@ export class BellwetherError extends Error {
     return this.row.outcome;
   }
 
-  /** Whether the request may succeed later and can be retried without duplicating a write. */
+  /** Whether the request is safe to retry and may succeed later. A safe retry cannot duplicate a write. */
   get retryable(): boolean {
     const { retry } = this.row;
     return retry === 'same_broker' || retry === 'refresh_metadata';

@@ -1,7 +1,7 @@
 /**
  * The error table: the gRPC code, outcome, retry class and description of each error reason.
  *
- * docs/ERRORS.md lists the same rows, and a test checks that the two match.
+ * docs/ERRORS.md lists the same rows. A test checks that the document matches this table.
  */
 
 /** Whether a failed request took effect. */
@@ -47,13 +47,13 @@ export const GRPC_CODE = {
   UNAUTHENTICATED: 16,
 } as const;
 
-/** Error definitions, keyed by reason. Applications match on the reason and not on the text. */
+/** Error definitions, keyed by reason. Applications should match on the reason, not on the message text. */
 export const ERROR_TABLE = {
   INVALID_REQUEST: {
     code: GRPC_CODE.INVALID_ARGUMENT,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'A request field is missing or out of range. metadata.field names the field.',
+    meaning: 'A request field is missing or out of range. The name of the field is in metadata.field.',
     action: 'Correct the field and retry.',
   },
   UNAUTHENTICATED: {
@@ -67,7 +67,8 @@ export const ERROR_TABLE = {
     code: GRPC_CODE.PERMISSION_DENIED,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The user lacks the permission named in the error metadata. The resource may or may not exist.',
+    meaning:
+      'The user lacks the permission named in the error metadata. This error does not reveal whether the resource exists.',
     action: 'Ask an administrator to grant the permission (`bellwether grant`).',
   },
   USER_NOT_FOUND: {
@@ -89,7 +90,7 @@ export const ERROR_TABLE = {
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning:
-      'The record batch exceeds the topic or broker limit. The error metadata has the size and the limit.',
+      'The record batch is larger than the topic or broker allows. The error metadata contains the batch size and the limit.',
     action: 'Send the records in smaller batches.',
   },
   CORRUPT_RECORD_BATCH: {
@@ -117,8 +118,9 @@ export const ERROR_TABLE = {
     code: GRPC_CODE.NOT_FOUND,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The topic was deleted and recreated, so the topic ID and its offsets are stale.',
-    action: 'Consume the new topic from the beginning, or produce the records again to its partitions.',
+    meaning:
+      'The topic was deleted and recreated, so the topic ID and offsets that the client holds are stale.',
+    action: 'Consume the new topic from the beginning, or produce the records again to the new topic.',
   },
   GROUP_NOT_FOUND: {
     code: GRPC_CODE.NOT_FOUND,
@@ -162,13 +164,15 @@ export const ERROR_TABLE = {
     retry: 'never',
     meaning:
       'The broker cannot be added, removed or replaced in the current cluster state. The message gives the reason.',
-    action: 'Resolve the problem in the message, for example by adding another broker, and retry.',
+    action:
+      'Resolve the problem that the error message describes, and then retry. For example, add another broker first.',
   },
   REASSIGNMENT_REFUSED: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'A target broker cannot host a replica because it is unknown, joining or being removed.',
+    meaning:
+      'A target broker cannot host a replica because the broker is unknown, has not joined yet, or is being removed.',
     action: 'Specify only active brokers. ListBrokers shows the status of each broker.',
   },
   NO_REASSIGNMENT: {
@@ -183,7 +187,8 @@ export const ERROR_TABLE = {
     outcome: 'NOT_APPLIED',
     retry: 'refresh_metadata',
     meaning: 'The broker is not the leader of the partition. The leader hint identifies the current leader.',
-    action: 'Retry on the broker in the leader hint, if its term is newer than the one you know.',
+    action:
+      'Retry on the broker in the leader hint. Ignore the hint unless its term is higher than your cached term.',
   },
   NO_LEADER: {
     code: GRPC_CODE.UNAVAILABLE,
@@ -192,7 +197,7 @@ export const ERROR_TABLE = {
     meaning:
       'The partition has no known leader: an election is in progress, or a quorum of replicas is unreachable.',
     action:
-      'Retry. If the error persists, a majority of the replicas is unavailable: restart the brokers that are down.',
+      'Retry. If the error persists, restart failed brokers until a majority of the replicas is available.',
   },
   NOT_ENOUGH_REPLICAS: {
     code: GRPC_CODE.UNAVAILABLE,
@@ -201,20 +206,22 @@ export const ERROR_TABLE = {
     meaning:
       'There are fewer in-sync replicas than min_insync_replicas, or the leader cannot reach a quorum.',
     action:
-      'Retry. If the error persists, a majority of the replicas is unavailable: restart the brokers that are down.',
+      'Retry. If the error persists, restart failed brokers until a majority of the replicas is available.',
   },
   LEADERSHIP_LOST: {
     code: GRPC_CODE.ABORTED,
     outcome: 'UNKNOWN',
     retry: 'unknown_outcome',
-    meaning: 'The broker lost leadership after it appended the write or before it could respond.',
+    meaning:
+      'The broker lost leadership while the request was in progress. The write may already have been appended.',
     action: 'Check whether the write was applied, or retry if a duplicate is acceptable.',
   },
   COMMIT_TIMEOUT: {
     code: GRPC_CODE.DEADLINE_EXCEEDED,
     outcome: 'UNKNOWN',
     retry: 'unknown_outcome',
-    meaning: 'The write was appended, but a quorum did not persist it before the deadline.',
+    meaning:
+      'The leader appended the write, but a quorum of replicas did not persist the write before the deadline.',
     action: 'Check whether the write was applied, or retry if a duplicate is acceptable.',
   },
   UNCOMMITTED_BYTES_EXCEEDED: {
@@ -228,14 +235,14 @@ export const ERROR_TABLE = {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'same_broker',
-    meaning: "The broker's disk write buffer, which all partitions share, is full.",
+    meaning: "The broker's disk write buffer is full. All partitions on the broker share this buffer.",
     action: 'Retry after a backoff, and reduce the produce rate.',
   },
   UNANSWERED_BYTES_EXCEEDED: {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'same_broker',
-    meaning: 'The broker has reached its limit on bytes of in-flight produce requests.',
+    meaning: 'The total size of in-flight produce requests has reached the broker limit.',
     action: 'Retry after a backoff, and reduce the produce rate.',
   },
   TOO_MANY_STREAMS: {
@@ -263,8 +270,9 @@ export const ERROR_TABLE = {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The partition has reached its limit on consumer groups with committed offsets.',
-    action: 'Delete unused groups (`bellwether group delete`), or set offsets_retention_ms to expire them.',
+    meaning: 'The partition already stores offsets for the maximum number of consumer groups.',
+    action:
+      'Delete unused groups (`bellwether group delete`), or set offsets_retention_ms to expire their offsets.',
   },
   TOO_MANY_READS: {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
@@ -278,29 +286,32 @@ export const ERROR_TABLE = {
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning:
-      'The offset is below the log start offset or above the log end offset. The error metadata has both offsets and the high watermark.',
+      'The offset is below the log start offset or above the log end offset. The error metadata contains the valid range and the high watermark.',
     action: 'Request an offset between the log start offset and the log end offset.',
   },
   OUT_OF_ORDER_SEQUENCE: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The batch has an out-of-order sequence number. The error metadata has the expected one.',
+    meaning:
+      'The batch has an out-of-order sequence number. The error metadata contains the expected sequence number.',
     action:
-      'Send the earlier batches first. If the outcome of one is unknown, bump the producer epoch and restart at sequence 0.',
+      'Send the earlier batches first. If the outcome of an earlier batch is unknown, bump the producer epoch and restart at sequence 0.',
   },
   FENCED_PRODUCER: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The producer epoch of the batch is stale. The error metadata has the current epoch.',
-    action: 'Continue with the next epoch at sequence 0, or call InitProducer for a new producer ID.',
+    meaning: 'The producer epoch of the batch is stale. The error metadata contains the current epoch.',
+    action:
+      'Bump the producer epoch and restart at sequence 0, or call InitProducer to get a new producer ID.',
   },
   FENCED_TERM: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'refresh_metadata',
-    meaning: 'The expected term (leader epoch) is not the current term, which is in the error metadata.',
+    meaning:
+      'The term (leader epoch) in the request does not match the current term. The error metadata contains the current term.',
     action: 'Look up the current leader, and retry if the request is still needed.',
   },
   FENCED_GENERATION: {
@@ -308,7 +319,7 @@ export const ERROR_TABLE = {
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning:
-      'The consumer group generation is stale. The error metadata has the generation stored in the partition.',
+      'The consumer group generation in the request is stale. The error metadata contains the current generation for the partition.',
     action:
       'Stop consuming and rejoin the group. Another member owns the partition, or an operator reset the offset.',
   },
@@ -317,7 +328,7 @@ export const ERROR_TABLE = {
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning:
-      'The target broker cannot become leader: it has no replica, is unreachable, or is the failed leader.',
+      'The target broker cannot become leader. It is not a voting replica, is unreachable, or is the leader being failed over.',
     action: 'Choose another target broker, or omit the target.',
   },
   HISTORY_TRIMMED: {
@@ -327,14 +338,16 @@ export const ERROR_TABLE = {
     meaning:
       'The requested part of the leadership history is no longer retained. The error metadata shows where the retained history starts.',
     action:
-      'Restart the watch after the sequence number in this error. ListFailovers returns any earlier changes that remain.',
+      'Restart the watch after the sequence number in this error. Call ListFailovers to get any earlier leader changes that are still retained.',
   },
   WATCH_TOO_SLOW: {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The client read the watch too slowly, and the leader changes it missed are no longer retained.',
-    action: 'Restart the watch after the sequence number in this error, and read it faster.',
+    meaning:
+      'The client consumed the watch stream too slowly. The unread leader changes are no longer retained.',
+    action:
+      'Restart the watch after the sequence number in this error. Consume the stream faster to avoid falling behind.',
   },
   TOO_MANY_WATCHES: {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
@@ -369,7 +382,7 @@ export const ERROR_TABLE = {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'same_broker',
-    meaning: "The broker's disk is full except for reserved space. Reads are still served.",
+    meaning: "The broker's disk is full, and only reserved space remains. The broker still serves reads.",
     action:
       'Delete records or topics, lower retention, or free disk space. Writes then resume automatically.',
   },
@@ -377,18 +390,18 @@ export const ERROR_TABLE = {
     code: GRPC_CODE.DATA_LOSS,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The journal is corrupt before its tail. The message gives the file and position.',
+    meaning:
+      'The journal is corrupt, and the damage is not a torn final write. The error message gives the file and position.',
     action:
-      'Keep the data directory and replace the broker. Never restore an older copy, because it lacks later votes and acknowledged writes.',
+      'Keep the damaged data directory and replace the broker. Never restore an older copy of the directory, because the copy lacks recent votes and acknowledged writes.',
   },
   DATA_DIRECTORY_UNUSABLE: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning:
-      'The data directory cannot be created, read or written, or it uses a format that this release does not support.',
+    meaning: 'The data directory is inaccessible, or its format is not supported by this release.',
     action:
-      'Check the path, permissions and free space. For an unsupported format, run the release that wrote it or a later one.',
+      'Check the path, permissions and free space. If the format is unsupported, run the release that wrote the data, or a newer release.',
   },
   DATA_DIRECTORY_IN_USE: {
     code: GRPC_CODE.FAILED_PRECONDITION,
@@ -402,38 +415,41 @@ export const ERROR_TABLE = {
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning: 'The data directory belongs to another broker or another cluster.',
-    action: "Use this broker's own data directory, or an empty one.",
+    action: "Use this broker's own data directory or an empty directory.",
   },
   ADDRESS_UNAVAILABLE: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The broker cannot listen on the address because it is in use or is not a local address.',
+    meaning:
+      'The broker cannot listen on the address. The address is already in use or is not local to this host.',
     action: 'Stop the process that uses the port, or choose another address.',
   },
   TLS_FILES_UNUSABLE: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'A TLS certificate or key cannot be read, or the files do not match each other.',
+    meaning:
+      'A TLS certificate or private key file cannot be read, or the TLS files do not match each other.',
     action: 'Correct the file named in the message.',
   },
   CERTIFICATE_REFUSED: {
     code: GRPC_CODE.UNAUTHENTICATED,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: "A peer rejected this broker's certificate because it does not prove the broker's identity.",
+    meaning:
+      "A peer broker rejected this broker's TLS certificate because the certificate does not identify this broker.",
     action:
-      "Issue the broker its own certificate from the cluster's CA (`bellwether certs broker`), and verify it with `bellwether certs check`.",
+      "Issue a certificate for this broker from the cluster's CA (`bellwether certs broker`). Verify the certificate with `bellwether certs check`.",
   },
   CLUSTER_MISMATCH: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning:
-      'A broker belongs to another cluster, has an unexpected ID, lost its disk, was removed, is already running elsewhere, or runs a release that is too old.',
+      'A broker was rejected by the cluster. Possible causes: a different cluster ID, an unexpected or duplicate broker ID, a lost disk, a removed broker, or an outdated release.',
     action:
-      'Check --peers and --data on both brokers. If a disk was lost, run `bellwether broker replace ID`.',
+      'Check --peers and --data on the rejected broker and on its peer. If a disk was lost, run `bellwether broker replace ID`.',
   },
   FEATURE_LEVEL_TOO_LOW: {
     code: GRPC_CODE.FAILED_PRECONDITION,
@@ -470,7 +486,7 @@ export const ERROR_TABLE = {
     retry: 'never',
     meaning: 'The client or producer was closed before the request was sent.',
     action:
-      "Create a new client, or close this one later. A producer's flush() and close() wait for pending sends.",
+      "Create a new client, or close the client only after all requests are sent. A producer's flush() and close() wait for pending sends.",
   },
   INTERNAL: {
     code: GRPC_CODE.INTERNAL,

@@ -1,4 +1,6 @@
-/** The anomalies that the history checker detects, named as in Jepsen's Kafka checker, and a collector for them. */
+/**
+ * Defines and collects the anomalies that the history checker detects. Anomaly names follow Jepsen's Kafka checker.
+ */
 import type { Operation } from './types.js';
 
 /**
@@ -14,21 +16,26 @@ export const ANOMALY_KINDS = [
   'duplicate',
   /** A value was read although its send definitely failed (Adya's aborted read). */
   'G1a',
-  /** An acknowledged value was never read, and its offset is unknown or above the highest offset read. */
+  /**
+   * An acknowledged value was never read. Its offset is either unknown or higher than every offset that was read.
+   */
   'unseen',
   /** A poll skipped a record that the process had not read yet. */
   'poll-skip',
-  /** A poll started at or before the last offset that the process had read. */
+  /** A poll moved backward: it started at or before the last offset that the process had already read. */
   'nonmonotonic-poll',
-  /** A record was skipped between two adjacent records of one poll. */
+  /** A single poll skipped a record in the middle of its results. */
   'int-poll-skip',
-  /** The offsets of two adjacent records of one poll did not increase. */
+  /** The offsets within a single poll did not increase. */
   'int-nonmonotonic-poll',
-  /** A send was stored at or before the offset of an earlier acknowledged send from the same process. */
+  /**
+   * Two sends from one process were reordered: the later send did not get a higher offset than the earlier,
+   * acknowledged send.
+   */
   'nonmonotonic-send',
-  /** A value was read only at offsets other than its acknowledged offset. */
+  /** A value was read at a different offset than the broker acknowledged, and never at the acknowledged offset. */
   'wrong-offset',
-  /** A value was read that was never sent to this key. */
+  /** A poll returned a value that no client sent to the polled key. */
   'phantom',
 ] as const;
 
@@ -37,7 +44,7 @@ export type AnomalyKind = (typeof ANOMALY_KINDS)[number];
 /** Maximum number of anomalies of each kind that are reported in detail. Further anomalies are only counted. */
 export const ANOMALIES_PER_KIND_MAX = 10;
 
-/** Maximum length of each list of offsets, values and operations in an anomaly. */
+/** Maximum number of offsets, values or operations listed as evidence for one anomaly. */
 export const WITNESSES_MAX = 8;
 
 /** The details of an anomaly. */

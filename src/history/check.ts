@@ -1,6 +1,7 @@
 /**
- * Checks a history of client operations against the guarantees of a log, in the manner of Jepsen's Kafka checker
- * (jepsen.tests.kafka). It uses only client observations, so it works for both the simulator and a real cluster.
+ * Checks a history of client operations for consistency violations, like Jepsen's Kafka checker
+ * (jepsen.tests.kafka). The checker uses only client observations, so it works for both the simulator and a real
+ * cluster.
  */
 import { type Anomaly, type AnomalyCounts, Findings } from './anomaly.js';
 import { checkSendOutcomes } from './send-outcomes.js';
@@ -29,8 +30,10 @@ export interface HistoryReport {
 
 /**
  * Checks a complete history for every anomaly in `ANOMALY_KINDS`. `unseen` is meaningful only if every key was read
- * to its end after the last send. Runs in time linear in the operations and records, plus one sort of the offsets
- * of each key in which a poll found a gap.
+ * to its end after the last send.
+ *
+ * The running time is linear in the number of operations and records. If a poll finds a gap, the offsets of that
+ * key are also sorted once.
  *
  * @throws InvariantError if two sends to one key have the same value, which makes the history ambiguous.
  */

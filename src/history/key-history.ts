@@ -3,7 +3,7 @@ import { invariant } from '../base/invariant.js';
 import { WITNESSES_MAX } from './anomaly.js';
 import type { Assign, Operation, Poll, Send } from './types.js';
 
-/** A value at an offset, and the first operation that observed it there. */
+/** A value, its offset, and the first operation that observed the value at that offset. */
 export interface Observation {
   readonly offset: number;
   readonly value: number;
@@ -22,9 +22,15 @@ export class KeyHistory {
   readonly readOf = new Map<number, Observation>();
   /** The first observation of each offset, by a poll or an acknowledged send. */
   readonly observationAt = new Map<number, Observation>();
-  /** Values read at more than one offset, with one observation per offset, up to `WITNESSES_MAX`. */
+  /**
+   * Values that were read at more than one offset. Stores one observation per offset, and at most `WITNESSES_MAX`
+   * per value.
+   */
   readonly duplicateValues = new Map<number, Observation[]>();
-  /** Offsets observed with more than one value, with one observation per value, up to `WITNESSES_MAX`. */
+  /**
+   * Offsets that were observed with more than one value. Stores one observation per value, and at most
+   * `WITNESSES_MAX` per offset.
+   */
   readonly conflictingOffsets = new Map<number, Observation[]>();
   readonly known = new KnownOffsets(() => this.observationAt.keys());
   /** Highest offset read, or -1 if nothing was read. */
@@ -87,7 +93,7 @@ function recordConflict(
   else if (observations.length < WITNESSES_MAX && !observations.some(isSame)) observations.push(next);
 }
 
-/** Groups operations by key, in order of each key's first occurrence. */
+/** Groups operations by key. Keys are ordered by first occurrence. */
 export function historiesByKey(operations: Iterable<Operation>): KeyHistory[] {
   const byKey = new Map<string, KeyHistory>();
   for (const operation of operations) {
@@ -101,7 +107,10 @@ export function historiesByKey(operations: Iterable<Operation>): KeyHistory[] {
 /** The offsets of a log that are known to contain a record. */
 class KnownOffsets {
   readonly #offsets: () => Iterable<number>;
-  /** Distinct offsets in ascending order. Computed lazily, because a history without gaps never needs them. */
+  /**
+   * Distinct offsets in ascending order. Computed lazily, because the sorted offsets are needed only if a poll has
+   * a gap.
+   */
   #sorted: Float64Array | undefined;
 
   /** `offsets` is called once, on first use. */
@@ -110,7 +119,8 @@ class KnownOffsets {
   }
 
   /**
-   * Returns the number of known offsets strictly between `after` and `before`, and the first `firstMax` of them.
+   * Finds the known offsets strictly between `after` and `before`. Returns their count and the first `firstMax`
+   * offsets.
    */
   between(after: number, before: number, firstMax: number): { count: number; first: number[] } {
     // Fast path: adjacent offsets are the common case and need no sorting.

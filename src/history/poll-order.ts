@@ -18,8 +18,8 @@ const INSIDE = { skip: 'int-poll-skip', nonmonotonic: 'int-nonmonotonic-poll' } 
 /**
  * Checks the order of the records that each process polled.
  *
- * A gap is an anomaly only if a record is known to exist in it. The first poll of a process, and the first poll
- * after an assign, must start at the requested offset.
+ * A gap in the offsets is an anomaly only if a record is known to exist in the gap. The first poll of a process,
+ * and the first poll after an `assign` operation, must start at the requested offset.
  */
 export function checkPollOrder(history: KeyHistory, findings: Findings): void {
   const lastOf = new Map<number, Position>();

@@ -3,7 +3,7 @@ import type { Findings } from './anomaly.js';
 import type { KeyHistory } from './key-history.js';
 import type { Send } from './types.js';
 
-/** Checks that the values read from a key are consistent with the outcomes of its sends. */
+/** Checks that the values read from a key are consistent with the outcomes of the sends to that key. */
 export function checkSendOutcomes(history: KeyHistory, findings: Findings): void {
   for (const send of history.sends) {
     if (send.outcome === 'ok') checkAcknowledged(history, send, findings);

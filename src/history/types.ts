@@ -6,8 +6,9 @@
 /** Fields common to all operations. */
 interface OperationBase {
   /**
-   * The client that performed the operation. A process runs one operation at a time, and its operations appear in
-   * the history in that order. Operations of different processes can be interleaved arbitrarily.
+   * ID of the client (a Jepsen process) that performed the operation. A process runs one operation at a time, and
+   * the history lists its operations in execution order. Operations of different processes can be interleaved
+   * arbitrarily.
    */
   readonly process: number;
   /** Name of the partition that the operation used. The recorder chooses the naming scheme. */
@@ -20,8 +21,8 @@ interface OperationBase {
  * The outcome of a send as observed by the client.
  * - `ok`: acknowledged. The value is permanently in the log.
  * - `failed`: rejected. The value was not appended and never will be.
- * - `unknown`: the value may be appended at any time or never, for example after a timeout or a lost connection, or
- *   if the send was still in flight at the end.
+ * - `unknown`: the value may or may not be appended, now or later. Causes include a timeout, a lost connection, and
+ *   a send that was still in flight when the history ended.
  */
 export type SendOutcome = 'ok' | 'failed' | 'unknown';
 
@@ -55,7 +56,10 @@ export interface Poll extends OperationBase {
   readonly records: readonly ReadRecord[];
 }
 
-/** A reset of the process's position in `key`. Its next poll can start at any offset. */
+/**
+ * Resets a process's read position for `key`, like a consumer's `assign` call. The next poll by the process can
+ * start at any offset.
+ */
 export interface Assign extends OperationBase {
   readonly kind: 'assign';
   readonly completedAtMs: number;

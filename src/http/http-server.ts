@@ -1,6 +1,6 @@
 /**
- * A generic HTTP server that limits the number of connections, the request size and the time that a client may
- * take. The caller supplies the routes, so this module does not depend on the broker.
+ * A generic HTTP server with a connection limit, request size limits and timeouts for slow clients. The caller
+ * supplies the routes, so this module does not depend on the broker.
  */
 
 import {
@@ -23,18 +23,22 @@ import type { Tls } from '../security/tls.js';
 /** Maximum number of open connections. At the limit, the server drops each new connection and closes idle ones. */
 const CONNECTIONS_MAX = 100;
 /**
- * Maximum size of the request line and headers. It allows for browsers, which send the cookies of every application
- * on the same host.
+ * Maximum size of the request line and headers. The limit leaves room for cookies, because a browser also sends the
+ * cookies of other applications on the same host.
  */
 const HEADER_BYTES_MAX = 16_384;
-/** Timeout for receiving a complete request, and for the client to read the next part of the response. */
+/**
+ * Stall timeout. A client must send its complete request within this time, and must not stop reading the response
+ * for longer than this time.
+ */
 const STALL_MS_MAX = 5_000;
 /**
- * Socket inactivity timeout before a request is complete, as a multiple of the stall timeout. This timeout closes
- * the connection without a response, so it is 2 to let the request timeout send an error response first.
+ * Socket inactivity timeout while a request is incomplete, as a multiple of the stall timeout. The socket timeout
+ * closes the connection without a response. A factor of 2 lets the request timeout expire first and send an error
+ * response.
  */
 const SILENT_STALLS_MAX = 2;
-/** Keep-alive timeout between requests. It is longer than a typical scrape interval. */
+/** Keep-alive timeout between requests. Longer than a typical Prometheus scrape interval. */
 const IDLE_MS_MAX = 75_000;
 /** Maximum time that a `Site` may take to produce a response. */
 const SITE_RESPONSE_MS_MAX = 90_000;
@@ -45,7 +49,10 @@ export interface HttpResponse {
   readonly type?: string;
   /** Headers that are added to the default response headers or override them. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** Response body. An async iterable is streamed, and must yield a chunk within each stall timeout. */
+  /**
+   * Response body. An async iterable is streamed, and the time between its chunks must not exceed the stall
+   * timeout.
+   */
   readonly body: string | Uint8Array | AsyncIterable<string>;
 }
 
@@ -62,8 +69,8 @@ export interface HttpCaller {
 /** Handler for GET and HEAD requests to one path. */
 export interface Route {
   /**
-   * Whether the route is available without authentication. Otherwise a TLS listener serves it only to authenticated
-   * users.
+   * Whether the route is available without authentication. On a TLS listener, all other routes require an
+   * authenticated user.
    */
   readonly isPublic?: boolean;
   /** Returns whether the caller may access the route, or undefined if authorization is disabled. */
@@ -86,7 +93,7 @@ export interface HttpRequest {
   body(bytesMax: number): Promise<Buffer | undefined>;
 }
 
-/** Handler for requests of any method to a set of paths. A site performs its own access control. */
+/** Handler for a set of paths and all HTTP methods. A site performs its own access control. */
 export interface Site {
   covers(path: string): boolean;
   reply(request: HttpRequest): Promise<HttpResponse>;
@@ -248,8 +255,8 @@ function requestOf(request: IncomingMessage, signal: AbortSignal): HttpRequest {
       if (Number(headers['content-length'] ?? 0) > bytesMax) return undefined;
       const chunks: Buffer[] = [];
       let bytes = 0;
-      // Keep the socket open if the loop exits early, so that a client whose body is too large receives the error
-      // response.
+      // Do not destroy the socket when the loop exits early. A client that sent an oversized body must still
+      // receive the error response.
       const sent: AsyncIterable<Buffer> = request.iterator({ destroyOnReturn: false });
       for await (const chunk of sent) {
         bytes += chunk.length;

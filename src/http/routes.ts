@@ -9,7 +9,7 @@ const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 /** Liveness probe. It always succeeds, because restarting the broker does not fix a lost quorum or a full disk. */
 const livez: Route = { isPublic: true, reply: () => ({ status: 200, body: 'ok\n' }) };
 
-/** Routes that are served while the broker recovers its data directory, which has no time limit. */
+/** Routes that are served during log recovery at startup. Recovery has no time limit. */
 export const STARTING_ROUTES: Routes = {
   '/livez': livez,
   '/readyz': {

@@ -22,8 +22,8 @@ const IN_FLIGHT_REQUESTS_MAX = 1_000;
 const LOOPBACK = /^(::ffff:)?127\.|^::1$/;
 
 /**
- * API keys of the in-flight requests that do not block a subsequent Produce request. Metadata is included because
- * it can wait for a leader election.
+ * A Produce request can start while requests with these API keys are in flight. Metadata is included because a
+ * Metadata request can wait for a leader election.
  */
 const NON_BLOCKING_API_KEYS: ReadonlySet<number> = new Set([PRODUCE.key, METADATA.key]);
 
@@ -50,12 +50,12 @@ export class Connection {
   readonly #closed = new AbortController();
   /** Responses that have not been sent yet, in request order. */
   readonly #responses: PendingResponse[] = [];
-  /** Aborted to end the long poll of the current request early. */
+  /** Aborting this controller ends the current request's long poll early. */
   #interrupt = new AbortController();
   #isPausedByWrites = false;
   #isEnding = false;
   #unreadBytes = 0;
-  /** Time at which the client last sent or read data, from `performance.now()`. */
+  /** Time of the client's last read or write, from `performance.now()`. */
   lastActiveMs = performance.now();
 
   constructor(socket: Socket, service: Service, events: ConnectionEvents) {
@@ -192,7 +192,7 @@ export class Connection {
     if (last === undefined) return true;
     if (api.key === PRODUCE.key && NON_BLOCKING_API_KEYS.has(last.key))
       return this.#responses.length < IN_FLIGHT_REQUESTS_MAX;
-    // Only a request for a different API interrupts a long poll. Otherwise, pipelined Fetch requests would
+    // Interrupt a long poll only for a request with a different API key. Otherwise, pipelined Fetch requests would
     // interrupt each other indefinitely.
     if (api.key !== last.key) this.#interrupt.abort();
     return false;

@@ -1,6 +1,6 @@
 /**
- * The TCP listener for Kafka clients. Uses TLS if the broker has it enabled, and limits the memory that connections
- * can use.
+ * The TCP listener for Kafka clients. Uses TLS if TLS is enabled on the broker. Limits the memory used by
+ * connections.
  */
 
 import { createServer, type Server, type Socket } from 'node:net';
@@ -13,7 +13,7 @@ import { Connection } from './connection.js';
 
 /** Maximum number of concurrent connections per listener. */
 const CONNECTIONS_MAX = 10_000;
-/** Time after which an idle connection is closed. Matches Kafka's default `connections.max.idle.ms`. */
+/** Idle connection timeout. Matches Kafka's default `connections.max.idle.ms`. */
 const IDLE_MS_MAX = 600_000;
 /** Interval between checks for idle and stalled connections. */
 const CHECK_INTERVAL_MS = 1_000;
@@ -22,7 +22,7 @@ export class KafkaServer {
   readonly #server: Server;
   readonly #connections = new Set<Connection>();
   /**
-   * Buffered request bytes by connection, ordered by how long each connection has been buffering, longest first.
+   * Number of buffered request bytes per connection. The connection that started buffering earliest comes first.
    */
   readonly #buffered = new Map<Connection, number>();
   #bufferedBytes = 0;
@@ -56,8 +56,9 @@ export class KafkaServer {
   }
 
   /**
-   * Starts serving requests, including those of clients that connected earlier. Call this only after the broker is
-   * registered in the cluster metadata, because librdkafka fails if a Metadata response lists no brokers.
+   * Starts serving requests, including requests on connections that are already open. Call this method only after
+   * the broker is registered in the cluster metadata, because librdkafka fails if a Metadata response lists no
+   * brokers.
    */
   serve(service: Service): void {
     this.#service = service;

@@ -1,4 +1,7 @@
-/** Decodes Kafka requests and encodes Kafka responses. Each consists of a header and a message body. */
+/**
+ * Decodes Kafka requests and encodes Kafka responses. A request or response consists of a header and a message
+ * body.
+ */
 
 import { API_VERSIONS } from './protocol/apis.js';
 import { invariant } from '../base/invariant.js';
@@ -57,8 +60,8 @@ export function readRequest(frame: Buffer): Request {
   if (handler === undefined) throw new MalformedMessageError(`unsupported API key ${String(key)}`);
   const { versions, flexible } = handler.api;
   const isSupported = requestedVersion >= versions[0] && requestedVersion <= versions[1];
-  // A client cannot know the supported versions before its ApiVersions request. If it uses an unsupported version,
-  // respond in version 0, which lists the supported ones.
+  // A client sends ApiVersions before it knows which versions the broker supports. If the request version is
+  // unsupported, send a version 0 response that lists the supported versions.
   if (!isSupported && key === API_VERSIONS.key) {
     return {
       handler,
@@ -124,7 +127,8 @@ export function encodeResponse(request: Request, response: ValueOf<Shape>): read
 }
 
 /**
- * Encodes a raw SASL token. A failed authentication has no response in this mode; the connection is closed instead.
+ * Encodes a raw SASL token (SaslHandshake v0). This format cannot carry an error, so a failed authentication closes
+ * the connection without a response.
  */
 function encodeRawSaslToken({
   errorCode,

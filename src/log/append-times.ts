@@ -1,12 +1,12 @@
 /**
- * Tracks an upper bound on the time at which records were appended, as observed by this broker. Time-based
- * retention uses the bound for records whose timestamps are in the future. Performs no I/O.
+ * Tracks an upper bound on the append time of records, using this broker's clock. If a record has a timestamp in
+ * the future, time-based retention uses this bound instead. Performs no I/O.
  */
 import type { Offset } from '../records/offset.js';
 
 /**
- * Maximum number of append-time marks. When the limit is exceeded, every second mark is dropped, so the spacing
- * grows with the period covered.
+ * Maximum number of (offset, time) samples, called marks. When the limit is exceeded, every second mark is dropped.
+ * The interval between marks therefore grows over time.
  */
 const MARKS_MAX = 64;
 
@@ -24,7 +24,7 @@ export class AppendTimes {
   record(endOffset: Offset, nowMs: number): void {
     if (endOffset <= (this.#marks.at(-1)?.endOffset ?? 0)) return;
     const marks = [...this.#marks, { endOffset, atMs: nowMs }];
-    // Always retain the newest mark. If it were dropped, the next call would recreate it with a later time.
+    // Always retain the newest mark. Otherwise, the next call would recreate that mark with a later time.
     this.#marks =
       marks.length <= MARKS_MAX ? marks : marks.filter((_, nth) => (marks.length - nth) % 2 === 1);
   }

@@ -1,18 +1,19 @@
 /**
- * In-memory index of a partition's record batches. It stores the log index, offsets, maximum timestamp and size of
- * each batch. Performs no I/O.
+ * In-memory index of a partition's record batches. Stores the Raft log index, offsets, maximum timestamp and size
+ * of each batch. Performs no I/O.
  *
- * The first batch starts at the base offset, and each later batch starts at the end offset of the previous one. If
- * log compaction removed batches, their offsets are attributed to the next remaining batch.
+ * The first batch starts at the base offset, and each later batch starts at the end offset of the previous batch.
+ * If log compaction removed batches, the next remaining batch covers their offsets.
  *
- * The batches in a segment are merged into one span per segment. The index treats a span as a single batch.
+ * All batches in a segment are merged into one index entry, called a span. The index treats a span as a single
+ * batch.
  */
 
 import { invariant } from '../base/invariant.js';
 import { asLogIndex, type LogIndex } from '../raft/types.js';
 import { asOffset, type Offset } from '../records/offset.js';
 
-/** A record batch, or a range of consecutive batches that is indexed as one. */
+/** A batch index entry. It describes one record batch or a range of consecutive batches. */
 export interface BatchSpan {
   /** Log index of the first batch in the span. */
   readonly index: LogIndex;
@@ -70,8 +71,8 @@ export class BatchIndex {
   }
 
   /**
-   * Largest record timestamp seen, including in batches removed from the start of the index, or -1 if there is
-   * none.
+   * Largest record timestamp seen, or -1 if there is none. Includes batches that were removed from the start of the
+   * index.
    */
   get largestTimestampMs(): number {
     return this.#runningMaxTimestamps.at(-1) ?? -1;
@@ -111,7 +112,7 @@ export class BatchIndex {
    * @returns The number of spans that replace the batches.
    */
   collapse(count: number, starts: readonly LogIndex[]): number {
-    /** Position of the first batch of each span. `lasts` holds the position of the last batch. */
+    /** Position of the first batch of each span. `lasts` holds the position of the last batch of each span. */
     const firsts: number[] = [];
     const lasts: number[] = [];
     const maxTimestamps: number[] = [];
@@ -140,8 +141,8 @@ export class BatchIndex {
   }
 
   /**
-   * Replaces the batches in the non-empty range [from, to) with one span after log compaction has reduced them to
-   * `bytes`.
+   * Replaces the batches in the non-empty range [from, to) with one span after log compaction. `bytes` is the total
+   * size of the compacted batches.
    */
   cleaned(
     from: number,
@@ -201,11 +202,12 @@ export class BatchIndex {
   }
 
   /**
-   * Returns the position of the first batch at or after `from` whose maximum timestamp is at least `timestampMs`,
-   * or `count` if there is none.
+   * Searches from position `from` for the first batch with a maximum timestamp of at least `timestampMs`. Returns
+   * the batch's position, or `count` if no batch matches.
    *
-   * Timestamps are not monotonic, so the binary search runs on their running maximum. A linear scan follows only if
-   * a removed batch, or a batch before `from`, has a larger timestamp than the batches after it.
+   * Timestamps are not monotonic, so the binary search uses the running maximum timestamp. That maximum can come
+   * from a removed batch or from a batch before `from`. Only in that case does the search continue with a linear
+   * scan.
    */
   firstAtTime(from: number, timestampMs: number): number {
     const { count } = this;
@@ -218,7 +220,10 @@ export class BatchIndex {
     return nth;
   }
 
-  /** Returns the position after the last batch in [from, to) that has a timestamp, or `from` if none has one. */
+  /**
+   * Finds the last batch in [from, to) that has a timestamp, and returns its position plus one. Returns `from` if
+   * no batch in the range has a timestamp.
+   */
   endOfTimed(from: number, to: number): number {
     let end = to;
     while (end > from && (this.#maxTimestamps[end - 1] ?? -1) < 0) end -= 1;

@@ -1,10 +1,10 @@
 /**
- * The state that a partition stores for one consumer group: the committed offset, and the generation that fences
- * stale group members. Performs no I/O.
+ * The state that a partition stores for one consumer group: the committed offset and the group generation. The
+ * generation is used to fence stale group members. Performs no I/O.
  *
- * A group that uses generations increments its generation whenever the assignment changes. The partition's log
- * orders the commits of all members, so `isFenced` gives the same result on every replica, and a replaced member
- * can never move the committed offset back.
+ * A group that uses generations increments its generation on every rebalance. Offset commits are applied in log
+ * order, so `isFenced` gives the same result on every replica. A fenced member can never move the committed offset
+ * backward.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -42,14 +42,18 @@ export const OFFSET_METADATA_BYTES_MAX = 4_096;
 export interface Committer {
   readonly generation: number | undefined;
   /**
-   * Whether the member claims the generation exclusively. A claimed generation must be higher than the stored one.
+   * Whether the member requests exclusive ownership of the generation. If true, the generation must be higher than
+   * the stored generation.
    */
   readonly claim: boolean;
 }
 
 /**
- * Returns whether an offset commit is fenced. If the group has a stored generation, a commit is fenced when it has
- * no generation, has a lower generation, or claims a generation that is not higher.
+ * Returns whether an offset commit is fenced. If the group has a stored generation, a commit is fenced in these
+ * cases:
+ * - The commit has no generation.
+ * - The commit's generation is lower than the stored generation.
+ * - The commit sets `claim`, and its generation equals the stored generation.
  */
 export function isFenced(stored: ConsumerGroupOffset | undefined, { generation, claim }: Committer): boolean {
   if (stored?.generation === undefined) return false;
@@ -98,8 +102,8 @@ export function readGroupOffset(cursor: ByteCursor): ConsumerGroupOffset {
 }
 
 /**
- * Returns the serialized size of the offset metadata. Layout: size (varint), then UTF-8 text. In versions that
- * support metadata, it follows the committed offset.
+ * Returns the serialized size of the offset metadata. Layout: size (varint), then UTF-8 text. The metadata follows
+ * the committed offset in format versions that support it.
  */
 export function offsetMetadataSize({ note = '' }: ConsumerGroupOffset): number {
   const size = utf8Size(note);

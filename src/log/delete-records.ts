@@ -23,8 +23,8 @@ export function encodeDeleteRecords(deletion: DeleteRecords): Uint8Array {
 }
 
 /**
- * Deserializes a payload written by `encodeDeleteRecords`. A malformed payload is an invariant violation, because
- * it comes from the Raft log and has already passed its checksum.
+ * Deserializes a payload written by `encodeDeleteRecords`. The payload comes from the Raft log and has passed
+ * checksum verification, so a malformed payload is an invariant violation.
  */
 export function decodeDeleteRecords(payload: Uint8Array): DeleteRecords {
   const cursor = new ByteCursor(payload);

@@ -34,7 +34,8 @@ export function isNeeded(log: PartitionLog, { kind, payload }: Entry): boolean {
 
 /**
  * Returns whether log compaction must retain a committed batch that has no records left. As in Kafka, an empty
- * batch is retained if it determines the log end offset or is needed to detect a producer's duplicates.
+ * batch is retained if it determines the log end offset or is needed to deduplicate an idempotent producer's
+ * retries.
  */
 export function isNeededEmpty(log: PartitionLog, header: BatchHeader): boolean {
   if (endOffsetOf(header) >= log.highWatermark) return true;

@@ -1,6 +1,6 @@
 /**
- * Serializes the payload of a COMMIT_OFFSETS Raft entry, which holds one consumer group's offset for the partition.
- * Performs no I/O.
+ * Serializes the payload of a COMMIT_OFFSETS Raft entry. The entry holds one consumer group's offset for the
+ * partition. Performs no I/O.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -29,8 +29,8 @@ export const OFFSET_COMMIT_WITH_METADATA_VERSION = 4;
 export interface OffsetCommit extends ConsumerGroupOffset, Committer {
   readonly group: string;
   /**
-   * Whether to delete the group's committed offset instead. Has no effect if the group committed after
-   * `committedAtMs`.
+   * Whether this entry deletes the group's committed offset instead of setting it. The deletion is ignored if the
+   * group committed an offset after `committedAtMs`.
    */
   readonly deletes?: boolean | undefined;
 }
@@ -58,8 +58,8 @@ export function encodeOffsetCommit(commit: OffsetCommit): Uint8Array {
 }
 
 /**
- * Deserializes a payload written by `encodeOffsetCommit`. A malformed payload is an invariant violation, because it
- * comes from the Raft log and has already passed its checksum.
+ * Deserializes a payload written by `encodeOffsetCommit`. The payload comes from the Raft log and has passed
+ * checksum verification, so a malformed payload is an invariant violation.
  */
 export function decodeOffsetCommit(payload: Uint8Array): OffsetCommit {
   const cursor = new ByteCursor(payload);

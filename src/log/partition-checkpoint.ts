@@ -1,6 +1,7 @@
 /**
- * Serializes the partition state that is stored in the broker's local checkpoint and restored on restart. It
- * consists of the state machine's state and the batch index, with one span per segment. Performs no I/O.
+ * Serializes a partition checkpoint, which the broker stores locally and loads on restart. A checkpoint contains
+ * the partition's state machine and its batch index. The batch index has one entry (span) per segment. Performs no
+ * I/O.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -31,7 +32,7 @@ export interface PartitionState {
 }
 
 export interface PartitionCheckpoint {
-  /** Committed log index up to which `spans` covers all record batches. */
+  /** A committed log index. `spans` includes every record batch up to this index. */
   readonly index: LogIndex;
   /** Base offset of the first span. */
   readonly baseOffset: Offset;
@@ -70,8 +71,8 @@ export function encodePartitionCheckpoint(checkpoint: PartitionCheckpoint): Uint
 }
 
 /**
- * Returns the unsupported format in a partition checkpoint or its embedded snapshot, or undefined if both are
- * supported.
+ * Checks the format versions of a partition checkpoint and of its embedded snapshot. Returns the unsupported
+ * format, or undefined if this release can read the checkpoint.
  */
 export function unknownPartitionCheckpoint(data: Uint8Array): UnsupportedFormat | undefined {
   const unknown = checkFormatVersion('a partition checkpoint', data[0], VERSION);
@@ -106,7 +107,10 @@ export function decodePartitionCheckpoint(data: Uint8Array): PartitionCheckpoint
   return { index, baseOffset, spans, state: cursor.take(cursor.remainingBytes) };
 }
 
-/** Returns the spans that remain after the entries up to `compactedIndex` are discarded, and their base offset. */
+/**
+ * Discards the spans up to `compactedIndex`. Returns the remaining spans and the base offset of the first remaining
+ * span.
+ */
 export function spansAfter(
   { spans, baseOffset }: PartitionCheckpoint,
   compactedIndex: LogIndex,

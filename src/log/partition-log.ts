@@ -2,15 +2,16 @@
  * The state machine of one partition. It tracks the offsets of record batches, the log start offset, the high
  * watermark, the committed offsets of consumer groups and the state of idempotent producers. Performs no I/O.
  *
- * The state machine sees each Raft entry when it is appended, so it knows the offsets of uncommitted batches.
- * Consumers can read only up to the high watermark.
+ * The state machine receives each Raft entry on append, so it knows the offsets of uncommitted batches. Consumers
+ * can read only up to the high watermark.
  *
- * Invariant: logStartOffset <= highWatermark <= logEndOffset, where the last two are exclusive. Entries without a
- * record batch (no-ops, memberships, offset commits and deletions) use a log index but no offset.
+ * Invariant: logStartOffset <= highWatermark <= logEndOffset. The high watermark and the log end offset are
+ * exclusive. Entries without a record batch (no-ops, memberships, offset commits and deletions) use a log index but
+ * no offset.
  *
- * After the records of the oldest entries are deleted, a snapshot can replace those entries. The snapshot contains
- * the state as of a later index, `effectIndex`. It already includes the effects of all entries up to that index,
- * but the record batches after the snapshot index still have to be replayed.
+ * A snapshot can replace the oldest entries after their records are deleted. The snapshot contains the state as of
+ * `effectIndex`, which can be higher than the snapshot index. The record batches after the snapshot index must
+ * still be replayed.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -39,9 +40,9 @@ import {
 import { ProducerState } from './producer-state.js';
 
 /**
- * Number of entries without records that may accumulate before a snapshot is taken to discard them. A partition
- * whose records are all deleted can still receive offset commits, and a snapshot per commit would double its
- * writes.
+ * Maximum number of entries without records, such as offset commits, that accumulate before a snapshot discards
+ * them. Without this threshold, an empty partition would take a snapshot after every offset commit and double its
+ * disk writes.
  */
 const NON_RECORD_ENTRIES_MAX = 1_024;
 
@@ -72,8 +73,9 @@ export class PartitionLog {
   #compactedIndex = asLogIndex(0);
 
   /**
-   * Lowest offset that can be read. After a snapshot is restored, record deletions are known before the batches
-   * have been replayed. Until then nothing is readable, and the value is capped at the high watermark (I14).
+   * The log start offset, which is the lowest readable offset. The value is capped at the high watermark (I14). The
+   * cap matters after a snapshot is restored, because the snapshot can include deletions of batches that have not
+   * been replayed yet.
    */
   get logStartOffset(): Offset {
     return asOffset(Math.min(this.#logStartOffset, this.#highWatermark));
@@ -91,12 +93,15 @@ export class PartitionLog {
     return this.#batches.endOffset;
   }
 
-  /** First offset that is not known to be committed. */
+  /** The high watermark: the first offset that is not known to be committed. */
   get highWatermark(): Offset {
     return this.#highWatermark;
   }
 
-  /** Highest log index whose effects are included in the state. It can exceed this replica's commit index. */
+  /**
+   * Index of the last log entry applied to the state. After a snapshot is restored, this index can exceed the
+   * replica's commit index.
+   */
   get effectIndex(): LogIndex {
     return this.#effectIndex;
   }
@@ -128,8 +133,8 @@ export class PartitionLog {
   }
 
   /**
-   * Returns the maximum timestamp of the batch or span that contains the first readable record at or after
-   * `offset`, or -1 if there is none.
+   * Finds the batch or span that contains the first readable record at or after `offset`. Returns its maximum
+   * timestamp, or -1 if there is no such record.
    */
   timestampFrom(offset: number): number {
     if (this.countFrom(offset) === 0) return -1;
@@ -147,7 +152,7 @@ export class PartitionLog {
     return this.#committedOffsets;
   }
 
-  /** Upper bound on the bytes that the consumer groups' committed offsets occupy in a snapshot. */
+  /** Upper bound on the serialized size of all committed offsets in a snapshot, in bytes. */
   get consumerGroupBytes(): number {
     return this.#consumerGroupBytes;
   }
@@ -176,16 +181,16 @@ export class PartitionLog {
   }
 
   /**
-   * Records the current high watermark and time if the log contains timestamps in the future. Call this
-   * periodically so that `expired` can apply time-based retention to those records.
+   * Samples the high watermark and the current time, if any record has a timestamp in the future. Call this method
+   * periodically. `expired` uses the samples to apply time-based retention to records with future timestamps.
    */
   recordAppendTime(nowMs: number): void {
     if (this.#batches.largestTimestampMs > nowMs) this.#appendTimes.record(this.#highWatermark, nowMs);
   }
 
   /**
-   * Returns the offset below which the retention limits allow records to be deleted, or undefined if none have
-   * expired.
+   * Applies the retention limits and returns the offset of the first record to retain. Returns undefined if no
+   * records have expired.
    */
   expired(limits: RetentionLimits): Offset | undefined {
     const deleted = this.#deletedBatches();
@@ -204,7 +209,8 @@ export class PartitionLog {
         const endOffset = endOffsetOf(header);
         this.#batches.push(baseOffset, { index, endOffset, maxTimestampMs, bytes: payload.length });
         if (isNew && header.producerId >= 0) {
-          // Sequence numbers count the records originally sent, including any that log compaction removed.
+          // Sequence numbers are based on the batch's original record count, which includes records removed by log
+          // compaction.
           const sent = { ...header, recordCount: endOffset - baseOffset };
           this.producers.appended(index, term, baseOffset, sent);
         }
@@ -243,8 +249,8 @@ export class PartitionLog {
     let applied = 0;
     for (const pending of this.#pending) {
       if (pending.index > index) break;
-      // Advance the high watermark before each entry. A deletion is capped at it and must be identical on all
-      // replicas.
+      // Advance the high watermark before applying each entry. A record deletion is capped at the high watermark,
+      // and the result must be identical on all replicas.
       this.#advanceHighWatermark(pending.index);
       this.#apply(pending, settled);
       applied += 1;
@@ -267,8 +273,8 @@ export class PartitionLog {
   }
 
   /**
-   * Returns the log index of the first committed batch or span that has records at or after `from` and a maximum
-   * timestamp of at least `timestampMs`. Returns undefined if there is none.
+   * Searches the committed records from offset `from` for the first batch or span with a maximum timestamp of at
+   * least `timestampMs`. Returns the log index of that batch or span, or undefined if there is none.
    */
   indexOfTime(from: Offset, timestampMs: number): LogIndex | undefined {
     const start = asOffset(Math.max(from, this.logStartOffset));
@@ -277,8 +283,8 @@ export class PartitionLog {
   }
 
   /**
-   * Returns the highest committed log index up to which all records are deleted, so that a snapshot can replace the
-   * entries. Returns 0 if a snapshot is not worthwhile yet. The Raft log may retain more entries.
+   * Returns the highest committed log index that a snapshot can replace. All records up to that index have been
+   * deleted. Returns 0 if a snapshot is not worthwhile yet. The Raft log may retain more entries.
    */
   compactable(): LogIndex {
     const deleted = this.#deletedBatches();
@@ -311,8 +317,8 @@ export class PartitionLog {
   /**
    * Resets the state machine to a snapshot. The caller then replays the entries that follow the snapshot.
    *
-   * The leader's snapshot can be older than the one that this replica already had. In that case the current state
-   * is retained, because the state must never move backward.
+   * The leader's snapshot can be older than this replica's previous snapshot. In that case the current state is
+   * retained, because the state must never move backward.
    */
   restored(snapshot: Snapshot): void {
     const decoded = decodePartitionSnapshot(snapshot.data);
@@ -351,12 +357,12 @@ export class PartitionLog {
   }
 
   /**
-   * Serializes the state for the broker's local checkpoint. As a side effect, the batches of each segment are
-   * permanently merged into one span in the batch index.
+   * Serializes the state for the broker's local checkpoint. As a side effect, permanently merges the batch index
+   * entries of each segment into one span.
    *
    * @param storedTo Log index of the last entry that is stored in a segment.
    * @param segmentStarts First log index of each segment.
-   * @returns Undefined if the log's snapshot already contains everything that a restart needs.
+   * @returns The checkpoint, or undefined if the Raft snapshot is sufficient for a restart.
    */
   checkpoint(storedTo: LogIndex, segmentStarts: readonly LogIndex[]): PartitionState | undefined {
     const index = asLogIndex(Math.min(storedTo, this.#committedIndex));
@@ -371,11 +377,10 @@ export class PartitionLog {
   }
 
   /**
-   * Restores the state that `checkpoint` produced before a restart. If the log starts with a snapshot, call
-   * `restored` first.
+   * Restores the state from a checkpoint on restart. If the log starts with a snapshot, call `restored` first.
    *
-   * @returns The log index after which entries must be replayed. This is the snapshot's index if the snapshot is
-   * newer.
+   * @returns The log index of the checkpoint, or of the snapshot if the snapshot is newer. The caller must replay
+   * the entries after this index.
    */
   resumed(data: Uint8Array): LogIndex {
     const checkpoint = decodePartitionCheckpoint(data);
@@ -444,8 +449,8 @@ export class PartitionLog {
 }
 
 /**
- * Returns an upper bound on the bytes that a consumer group's name, committed offset and offset metadata occupy in
- * a snapshot.
+ * Returns an upper bound on the serialized size of one consumer group in a snapshot. Includes the group name,
+ * committed offset and offset metadata.
  */
 function consumerGroupBytes(group: string, { note = '' }: ConsumerGroupOffset): number {
   return utf8Size(group) + utf8Size(note) + GROUP_OFFSET_BYTES_MAX;

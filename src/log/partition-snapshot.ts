@@ -1,9 +1,9 @@
 /**
- * Serializes the state of a partition's state machine for a Raft snapshot. Performs no I/O.
+ * Serializes a partition's state machine for a Raft snapshot. Performs no I/O.
  *
- * A snapshot replaces the entries up to its index, and the log retains the later entries. The serialized state is
- * that of the applied index, which can be higher than the snapshot index, because some applied entries contain
- * records that are still retained.
+ * A snapshot replaces the entries up to the snapshot index, and the log retains the later entries. The snapshot
+ * holds the state as of the applied index. The applied index can be higher than the snapshot index, because an
+ * applied entry stays in the log until its records are deleted.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -42,7 +42,7 @@ export interface PartitionSnapshot {
   /** Log index of the last entry whose effects are included in the snapshot. */
   readonly appliedIndex: LogIndex;
   readonly logStartOffset: Offset;
-  /** Base offset of the first batch after the snapshot, which is the end offset of the discarded batches. */
+  /** Base offset of the first batch after the snapshot. Equal to the end offset of the discarded batches. */
   readonly baseOffset: Offset;
   readonly committedOffsets: ReadonlyMap<string, ConsumerGroupOffset>;
   readonly producers: Producers;
@@ -98,7 +98,10 @@ function sizeOf(snapshot: PartitionSnapshot): number {
   return size;
 }
 
-/** Returns the format version of a partition snapshot if this release does not support it, otherwise undefined. */
+/**
+ * Checks the version of a partition snapshot. Returns the unsupported format, or undefined if this release can read
+ * the snapshot.
+ */
 export function unknownPartitionSnapshot(data: Uint8Array): UnsupportedFormat | undefined {
   return data[0] === VERSION
     ? undefined
@@ -106,8 +109,8 @@ export function unknownPartitionSnapshot(data: Uint8Array): UnsupportedFormat | 
 }
 
 /**
- * Deserializes data written by `encodePartitionSnapshot`. Malformed data is an invariant violation, because it
- * comes from the journal or the leader and has already passed its checksum.
+ * Deserializes data written by `encodePartitionSnapshot`. The data comes from the journal or the leader and has
+ * passed checksum verification, so malformed data is an invariant violation.
  */
 export function decodePartitionSnapshot(data: Uint8Array): PartitionSnapshot {
   const cursor = new ByteCursor(data);

@@ -3,8 +3,8 @@
  * ProducerStateManager, ProducerAppendInfo and ProducerStateEntry. Performs no I/O.
  *
  * The state is derived from the committed batches in log order, so it is identical on every replica. Uncommitted
- * batches are tracked separately. The leader also validates new batches against them, and truncating them does not
- * require rolling back any state.
+ * batches are tracked separately, so log truncation does not have to roll back the committed state. The leader
+ * validates a new batch against both committed and uncommitted batches.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -27,7 +27,7 @@ const PRODUCERS_MAX = 4_096;
 /** Size of the sequence number space. Sequence numbers count records from 0 and wrap around to 0. */
 const SEQUENCES = 2 ** 31;
 
-/** Maximum forward distance, with wraparound, at which one sequence number is considered later than another. */
+/** Sequence numbers wrap around. Sequence B counts as later than sequence A if B is at most this far ahead of A. */
 const LATER_SEQUENCES_MAX = SEQUENCES / 2;
 
 /** The sequence range and log position of a batch from an idempotent producer. */
@@ -41,7 +41,8 @@ export interface ProducerBatch {
 }
 
 /**
- * A producer's current epoch and its most recent batches in that epoch, oldest first. There is at least one batch.
+ * A producer's current epoch and its most recent batches in that epoch. The batch list is ordered oldest first and
+ * is never empty.
  */
 export interface ProducerWindow {
   readonly epoch: number;
@@ -58,7 +59,10 @@ interface PendingBatch {
 /** The result of validating a batch's producer epoch and sequence number. */
 export type SequenceCheckResult =
   | { readonly kind: 'next' }
-  /** The batch is already in the log. `index` is its log index if it is still uncommitted. */
+  /**
+   * The batch is a duplicate of a batch in the log. If the original batch is still uncommitted, `index` is the
+   * original's log index.
+   */
   | { readonly kind: 'duplicate'; readonly batch: ProducerBatch; readonly index: LogIndex | undefined }
   | { readonly kind: 'outOfOrder'; readonly expected: number }
   | { readonly kind: 'fenced'; readonly epoch: number };
@@ -70,7 +74,8 @@ export type ProducerHeader = Pick<
 >;
 
 /**
- * The sequence number at which an unknown producer must start. Accepting a later batch first would skip this one.
+ * The sequence number required for the first batch of an unknown producer. Accepting a higher sequence number first
+ * would leave a gap.
  */
 interface ExpectedStart {
   readonly epoch: number;
@@ -88,8 +93,8 @@ export class ProducerState {
   /** Uncommitted batches by producer ID, each list in log order. */
   readonly #pendingOf = new Map<number, PendingBatch[]>();
   /**
-   * The first rejected batch of each unknown producer, oldest first. Only the leader uses this map, and it is not
-   * part of the replicated state. It has the same size limit as the producer map.
+   * The first rejected batch of each unknown producer, oldest first. Only the leader uses this map, and the map is
+   * not replicated. Holds at most `PRODUCERS_MAX` entries.
    */
   readonly #expectedStarts = new Map<number, ExpectedStart>();
 
@@ -125,8 +130,8 @@ export class ProducerState {
   }
 
   /**
-   * Records that a batch was rejected for any reason. If the producer is unknown, its later batches may already be
-   * in flight, and they must not be accepted before this batch is retried.
+   * Records that a batch was rejected for any reason. An unknown producer may already have later batches in flight.
+   * Those batches must not be accepted until the rejected batch is retried.
    */
   rejected({ producerId, producerEpoch: epoch, baseSequence: sequence }: ProducerHeader): void {
     if (this.#producers.has(producerId) || this.#pendingOf.has(producerId)) return;
@@ -138,8 +143,9 @@ export class ProducerState {
   }
 
   /**
-   * Validates the first batch of an unknown or evicted producer. As in Kafka's VerificationStateEntry, the producer
-   * can start at any sequence number that is not later than the lowest one it has already attempted.
+   * Validates the first batch of an unknown or evicted producer. The batch can have any sequence number up to the
+   * lowest sequence number that the producer has already attempted. Kafka's VerificationStateEntry uses the same
+   * rule.
    */
   #checkFirstBatch(producerId: number, epoch: number, sequence: number): SequenceCheckResult {
     const expectedStart = this.#expectedStarts.get(producerId);
@@ -150,7 +156,8 @@ export class ProducerState {
   }
 
   /**
-   * Tracks a batch that was appended to the log. The leader has already validated it, so it is not validated again.
+   * Tracks a batch that was appended to the log. Skips validation, because the leader has already validated the
+   * batch.
    */
   appended(index: LogIndex, term: Term, baseOffset: Offset, header: ProducerHeader): void {
     const { producerId, producerEpoch, baseSequence, recordCount } = header;
@@ -201,7 +208,10 @@ export class ProducerState {
     if (this.#producers.size > this.#max) deleteOldest(this.#producers);
   }
 
-  /** Removes a producer's first (0) or last (-1) pending batch, which must be `pending`. */
+  /**
+   * Removes `pending` from its producer's list of uncommitted batches. `pending` must be the first batch (`at` is
+   * 0) or the last batch (`at` is -1).
+   */
   #removePending(pending: PendingBatch, at: 0 | -1): void {
     const own = this.#pendingOf.get(pending.producerId) ?? [];
     invariant(own.at(at) === pending, 'the pending batches of a producer must be in log order', {
@@ -228,7 +238,10 @@ function deleteOldest(entries: Map<number, unknown>): void {
   }
 }
 
-/** Returns a producer's window extended by one batch. A different epoch starts a new window. */
+/**
+ * Returns a producer's recent batches with `next` added. If `next` has a different epoch, the earlier batches are
+ * dropped.
+ */
 function extendWindow(known: ProducerWindow | undefined, next: ProducerWindow): ProducerWindow {
   if (known?.epoch !== next.epoch) return next;
   return { epoch: known.epoch, batches: [...known.batches, ...next.batches].slice(-PRODUCER_WINDOW_BATCHES) };

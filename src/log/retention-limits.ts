@@ -1,8 +1,8 @@
 /**
  * Applies a partition's retention limits to determine which record batches can be deleted. Performs no I/O.
  *
- * Retention deletes whole batches, and deletes all batches of a segment together. As with Kafka's segment-based
- * retention, the decision therefore does not require reading any batch.
+ * Retention deletes only whole batches, and deletes all batches of a segment together. As in Kafka, retention
+ * therefore does not need to read any batch.
  */
 
 import type { AppendTimes } from './append-times.js';
@@ -10,20 +10,23 @@ import type { BatchIndex } from './batch-index.js';
 
 /** The size and time retention limits of a partition. */
 export interface RetentionLimits {
-  /** Retention size. The oldest records are deleted as long as this many bytes remain. Undefined means no limit. */
+  /**
+   * Retention size in bytes. Retention deletes the oldest records, but keeps at least this many bytes. Undefined
+   * means no limit.
+   */
   readonly bytes: number | undefined;
   /** Retention cutoff in milliseconds since the Unix epoch. Older records are deleted. Undefined means no limit. */
   readonly sinceMs: number | undefined;
-  /** Current time. The age of a record with a later timestamp is measured from its append time. */
+  /** Current time. If a record's timestamp is in the future, retention uses the record's append time instead. */
   readonly nowMs: number;
 }
 
 /**
- * Returns how many of the oldest batches can be deleted under the size limit or the time limit, whichever deletes
- * more. Records without a timestamp are deleted together with the next expired batch that follows them.
+ * Returns the number of oldest batches that exceed the size limit or the time limit. A batch without a timestamp is
+ * deleted when the next batch with a timestamp expires.
  *
- * @param deleted Number of batches already deleted, which is the minimum result.
- * @param committed Number of committed batches, which is the maximum result.
+ * @param deleted Number of batches already deleted. The result is at least this number.
+ * @param committed Number of committed batches. The result is at most this number.
  */
 export function countExpired(
   batches: BatchIndex,

@@ -1,6 +1,6 @@
 /**
- * Counters and histograms that a broker updates as events occur. Metrics read from existing broker state are
- * registered in server/broker-gauges.ts.
+ * Counters and histograms that a broker updates as events occur. server/broker-gauges.ts registers the metrics that
+ * are computed from broker state at scrape time.
  *
  * No metric has a partition label, because 10,000 partitions would create too many Prometheus series.
  */
@@ -34,7 +34,7 @@ export class BrokerMetrics {
   );
   readonly denials: Labelled<'right', Counter> = this.registry.counters(
     'denials_total',
-    'Requests denied by authorization, by missing permission.',
+    'Requests that failed authorization, by missing permission.',
   );
   readonly loginFailures: Counter = this.registry.counter(
     'login_failures_total',
@@ -47,11 +47,11 @@ export class BrokerMetrics {
 
   readonly leadershipChanges: Labelled<'cause', Counter> = this.registry.counters(
     'leadership_changes_total',
-    'Leader changes in which this broker became the leader, by cause.',
+    'Number of times this broker became a leader, by cause.',
   );
   readonly failoverPhases: Labelled<'phase', Histogram> = this.registry.histograms(
     'failover_phase_seconds',
-    'Duration of each phase of the leader changes in which this broker became the leader.',
+    'Duration of leader changes to this broker, by phase.',
   );
 
   readonly peerLosses: Labelled<'peer' | 'cause', Counter> = this.registry.counters(

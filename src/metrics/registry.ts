@@ -1,8 +1,9 @@
 /**
  * Counters, gauges and histograms, rendered in the Prometheus text format.
  *
- * Every write records observations, and a scrape must render thousands of series between two heartbeats. Existing
- * Prometheus client packages are ten times slower at both.
+ * This module is performance-critical: every write updates metrics, and a scrape must render thousands of series
+ * without delaying a heartbeat. Existing Prometheus client packages are ten times slower at updating and at
+ * rendering.
  */
 
 import { invariant } from '../base/invariant.js';

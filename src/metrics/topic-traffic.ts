@@ -1,17 +1,22 @@
 /**
- * Per-topic produce and consume counters. To limit cardinality, only the busiest topics get their own series, and
- * the remaining topics share one.
+ * Per-topic produce and consume counters. To limit cardinality, only the busiest topics get their own series. All
+ * other topics are aggregated into a single series.
  */
 
 import type { Registry, Sample } from './registry.js';
 
-/** Maximum number of topics, or of consumer group and topic pairs, that get their own series. */
+/**
+ * Maximum number of topics that get a dedicated series. The same limit applies to (consumer group, topic) pairs.
+ */
 export const OWN_SERIES_MAX = 200;
 
 /** Label value of the series that aggregates all topics without their own series. */
 export const OTHERS = '_other';
 
-/** Decay factor applied at each ranking. With a ranking every two seconds, the half-life is about one minute. */
+/**
+ * Decay factor applied to recent traffic on each call to `rank`. With a call every two seconds, the half-life is
+ * about one minute.
+ */
 const DECAY_PER_RANKING = 0.98;
 
 interface Totals {
@@ -29,7 +34,8 @@ interface Traffic extends Totals {
 export class TopicTraffic {
   readonly #topics = new Map<string, Traffic>();
   /**
-   * Traffic recorded while a topic had no series of its own. It is never moved, because counters must not decrease.
+   * Total traffic of topics without a dedicated series. When a topic gets a series, its earlier traffic stays in
+   * this total, because counters must not decrease.
    */
   readonly #others: Totals = { records: 0, bytes: 0, readBytes: 0 };
   #withSeries = 0;
@@ -93,7 +99,10 @@ export class TopicTraffic {
   }
 }
 
-/** Returns a topic's ranking weight. A topic keeps its series until another topic has twice its traffic. */
+/**
+ * Returns a topic's ranking weight. For hysteresis, a topic keeps its dedicated series until another topic has
+ * twice as much traffic.
+ */
 function weightOf({ recentBytes, hasSeries }: Traffic): number {
   return hasSeries ? 2 * recentBytes + 1 : recentBytes;
 }

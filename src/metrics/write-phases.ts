@@ -2,7 +2,7 @@
 
 import type { Histogram, Registry } from './registry.js';
 
-/** Latency at which a write is logged as slow. */
+/** Latency threshold for logging a write as slow. */
 export const SLOW_WRITE_MS = 200;
 /** Minimum interval between slow-write log lines. */
 export const SLOW_WRITE_LOG_INTERVAL_MS = 10_000;
@@ -13,7 +13,9 @@ export const SLOW_WRITE_LOG_INTERVAL_MS = 10_000;
  */
 export class WriteTimes {
   readonly receivedMs: number;
-  /** Time at which the write stopped waiting in the queue or for this broker to become the leader. */
+  /**
+   * Time at which the broker started processing the write, after any wait in the queue or for a leader election.
+   */
   admittedMs: number;
   /** Time at which the validated batch was appended to the log. */
   appendedMs: number | undefined;
@@ -31,8 +33,8 @@ export class WriteTimes {
 const PHASES = ['held', 'appended', 'durable', 'replicated', 'answered'] as const satisfies (keyof Phases)[];
 
 /**
- * Phase durations in milliseconds. `durable` and `replicated` overlap, because both start when the batch is
- * appended.
+ * Phase durations in milliseconds. The `durable` and `replicated` phases overlap, because each starts when the
+ * batch is appended.
  */
 interface Phases {
   readonly held: number;
@@ -45,7 +47,7 @@ interface Phases {
 /** Log fields for a slow write. Durations are rounded to whole milliseconds. */
 export interface SlowWrite extends Phases {
   readonly ms: number;
-  /** Number of slow writes suppressed since the last log line. */
+  /** Number of slow writes that were not logged since the last log line, because of rate limiting. */
   readonly untold: number;
 }
 

@@ -1,8 +1,10 @@
 /**
  * Reads all sockets into one process-wide buffer. By default, Node allocates a buffer for every 64 KiB read, which
- * doubles the garbage collection rate under load. The `onread` option avoids the allocations but is not available
- * for accepted sockets, so this module sets the private fields that implement it. TLS sockets, and Node versions
- * without those fields, fall back to "data" events.
+ * doubles the garbage collection rate under load.
+ *
+ * The `onread` option avoids these allocations, but Node does not offer the option for accepted sockets. This
+ * module therefore sets the private socket fields that implement `onread`. TLS sockets, and Node versions without
+ * those fields, fall back to "data" events.
  */
 
 import type { Socket } from 'node:net';
@@ -32,7 +34,7 @@ export function readWithSharedBuffer(socket: Socket, onChunk: (chunk: Buffer) =>
     return;
   Reflect.set(socket, buffer, shared);
   Reflect.set(socket, callback, (sizeBytes: number) => {
-    // Flush data that the socket has already buffered through "data" events first, to preserve order.
+    // To preserve order, first emit any data that the socket has already buffered as "data" events.
     while (socket.readableLength > 0 && socket.read() !== null);
     onChunk(shared.subarray(0, sizeBytes));
     return !socket.isPaused();

@@ -1,15 +1,15 @@
 /**
  * Single-server Raft membership changes (Ongaro's thesis, sections 4.1 to 4.3).
  *
- * Consecutive memberships differ by at most one voter, so their majorities always overlap (I12). The overlap holds
- * only for consecutive memberships, which leads to two rules:
+ * Consecutive memberships differ by at most one voter, so their majorities always overlap (I12). Only consecutive
+ * memberships are guaranteed to overlap, so two rules apply:
  * - A change can be proposed only after the previous change is committed (I11).
  * - A new leader must first commit an entry in its own term. Otherwise, two leaders could build on different
  *   uncommitted memberships (Ongaro, "bug in single-server membership changes", raft-dev 2015). An initial leader
  *   is exempt in term 1, because there is no earlier term.
  *
- * A leader transfers leadership instead of removing itself. If an earlier leader proposed its removal, it steps
- * down when that change is committed (thesis section 4.2.2).
+ * A leader transfers leadership instead of removing itself. If an earlier leader proposed removing the current
+ * leader, the current leader steps down when that change is committed (thesis section 4.2.2).
  */
 
 import { invariant } from '../base/invariant.js';
@@ -28,8 +28,8 @@ export type ChangeResult =
   | { readonly ok: false; readonly reason: ChangeRejection };
 
 /**
- * Appends a membership entry. `next` must add, remove or promote at most one voter and must keep the leader as a
- * voter. It takes effect when a quorum of the previous membership commits it.
+ * Appends a membership entry. `next` must add, remove or promote at most one voter, and must keep the leader as a
+ * voter. The new membership takes effect when a quorum of the previous membership commits the entry.
  */
 export function proposeMembership(state: RaftState, next: Membership): ChangeResult {
   const { leadership, log } = state;
@@ -44,9 +44,9 @@ export function proposeMembership(state: RaftState, next: Membership): ChangeRes
 }
 
 /**
- * Returns whether this replica is the leader and a majority of the voters know that the active membership is
- * committed. The leader counts itself only after persisting that commit index. Until then, a restarted replica
- * could wait for votes from removed voters.
+ * Returns true if this replica is the leader and a majority of the voters know that the active membership is
+ * committed. Before that point, a restarted replica could wait for votes from removed voters. The leader counts
+ * itself only after it has persisted the commit index.
  */
 export function membershipIsKnown(state: RaftState): boolean {
   const { config, leadership, log } = state;
@@ -87,9 +87,9 @@ function checkSingleServerChange({ config, log }: RaftState, next: Membership): 
 }
 
 /**
- * Returns whether a learner is close enough to the end of the log to be promoted without delaying commits. The
- * learner must also have the active membership entry. This ensures that every voter satisfies `canVote` (state.ts),
- * so that an election never waits for a voter that cannot vote.
+ * Returns whether a learner has caught up enough to be promoted without delaying commits. The learner must also
+ * have replicated the active membership entry. Every voter then satisfies `canVote` (state.ts), so an election
+ * never waits for a voter that cannot vote.
  */
 export function isCaughtUp({ log, config }: RaftState, progress: Readonly<Progress>): boolean {
   if (progress.state !== 'replicate' || progress.match < log.membershipIndex) return false;

@@ -5,23 +5,26 @@ import type { BrokerId, LogIndex } from './types.js';
 
 export interface RaftTuning {
   /**
-   * Lower bound of the randomized election timeout, which is drawn from [min, max). A candidate abandons its
-   * campaign after this time if connected voters do not respond, and a voter waits this long for the candidate it
-   * voted for.
+   * Lower bound of the randomized election timeout. The timeout is drawn from [min, max). A candidate abandons its
+   * campaign if connected voters do not respond within the timeout. After granting a vote, a voter waits for one
+   * timeout before it campaigns.
    *
-   * The timeout is only a fallback, because a lost link or a failed RPC counts as a rejected vote immediately. It
-   * must exceed the time that a busy broker needs to vote in thousands of groups, or retries would add to the
-   * overload.
+   * The timeout is only a fallback, because a lost link or a failed RPC immediately counts as a rejected vote. The
+   * timeout must exceed the time that a busy broker needs to vote in thousands of groups. Otherwise, retries would
+   * add to the overload.
    */
   readonly electionTimeoutMsMin: number;
   readonly electionTimeoutMsMax: number;
-  /** Maximum backoff before a new campaign after failed campaigns. */
+  /** Maximum backoff between failed election attempts. */
   readonly campaignBackoffMsMax: number;
-  /** Time for which a follower waits for a leader or candidate whose link is not confirmed to be up. */
+  /**
+   * How long a follower waits to hear from a leader or candidate when the link to that broker is not confirmed to
+   * be up.
+   */
   readonly unconfirmedLeaderMs: number;
   /**
-   * Campaign delay per position in the preference order, to avoid split votes. It should exceed one round of voting
-   * on the local network. KRaft's equivalent is its strict exponential backoff.
+   * Election delay per position in the preference order. Staggering the candidates avoids split votes, like KRaft's
+   * strict exponential backoff. The delay should exceed one round of voting on the local network.
    */
   readonly rankDelayMs: number;
   /**
@@ -30,24 +33,28 @@ export interface RaftTuning {
    */
   readonly leaderDiscoveryMs: number;
   /**
-   * Time to wait for an initial leader whose link is up. This is only a fallback: the initial leader needs no
-   * votes, but its broker may be busy creating thousands of groups.
+   * How long a replica waits for a connected initial leader to start term 1. This timeout is only a fallback. The
+   * initial leader needs no votes, but its broker may be busy creating thousands of Raft groups.
    */
   readonly initialLeaderWaitMs: number;
   /**
-   * Time after which a leader that cannot reach a quorum steps down (CheckQuorum). It can be short, because failure
-   * detection has already applied its own timeout. Writes are rejected during this time, and stepping down sends
-   * clients to look for the new leader.
+   * CheckQuorum timeout. A leader steps down if it cannot reach a quorum for this long, and rejects writes in the
+   * meantime. Stepping down makes clients look for the new leader. The timeout can be short, because failure
+   * detection has already applied its own timeout.
    */
   readonly checkQuorumMs: number;
-  /** Time after which an unacknowledged append is retransmitted on a live link. */
+  /** Retransmission timeout for an unacknowledged append request on a live link. */
   readonly retransmitMs: number;
   /**
-   * Maximum time to wait for an append on which to piggyback a new commit index, before sending the index alone.
-   * The delay does not affect clients: followers serve no reads, and a new leader commits its own no-op.
+   * Maximum time that the leader waits to piggyback a new commit index on an append request. After this time, the
+   * leader sends the commit index alone. The delay does not affect clients, because followers serve no reads and a
+   * new leader commits its own no-op entry.
    */
   readonly commitPiggybackMs: number;
-  /** Maximum payload bytes per append. A larger entry is sent alone. */
+  /**
+   * Maximum payload bytes per AppendEntries request. An entry that exceeds the limit is sent in a request of its
+   * own.
+   */
   readonly appendBytesMax: number;
   /** Maximum number of in-flight appends per follower. */
   readonly inflightMessagesMax: number;
@@ -59,13 +66,19 @@ export interface RaftTuning {
   readonly snapshotChunkBytes: number;
   /** Maximum size of a snapshot. Records are not part of a snapshot and are replicated as log entries. */
   readonly snapshotBytesMax: number;
-  /** Maximum lag, in entries, at which a learner counts as caught up. */
+  /** Maximum number of entries that a learner can lag behind the leader and still count as caught up. */
   readonly caughtUpEntriesMax: number;
   /** Maximum number of linearizable reads per group that can wait for leadership confirmation. */
   readonly waitingReadsMax: number;
-  /** Time for which a replica that lost leadership ranks last in the preference order. */
+  /**
+   * Cooldown period after a replica loses leadership. During this period, the replica ranks last in the election
+   * preference order.
+   */
   readonly deposedCooldownMs: number;
-  /** Time after which a leadership transfer is aborted if the target has not caught up. */
+  /**
+   * Catch-up timeout for a leadership transfer. The transfer is aborted if the target has not caught up within this
+   * time.
+   */
   readonly transferCatchUpMs: number;
 }
 
@@ -101,26 +114,25 @@ export interface RaftConfig {
    */
   readonly voters: readonly BrokerId[];
   /**
-   * Log index that this replica must reach before it can vote or campaign. A replica created for a running group
-   * may have existed before and lost entries that it acknowledged. This index is committed and is later than all
-   * such entries (B12). Unset for the group's original replicas.
+   * Minimum log index that this replica must reach before it can vote or campaign. A replica that joins a running
+   * group may be a recreated replica that lost entries it had acknowledged. This committed index is higher than the
+   * index of any lost entry (B12). Unset for the group's original replicas.
    */
   readonly votesFrom?: LogIndex;
   /**
-   * The voter that leads term 1 without an election. Every replica implicitly votes for it when the replica is
-   * created, so no other broker can win that term. Must be the same on every replica. Unset if term 1 uses a normal
-   * election.
+   * The voter that leads term 1 without an election. Each new replica implicitly votes for this broker, so no other
+   * broker can win term 1. Must be the same on every replica. Unset if term 1 uses a normal election.
    */
   readonly initialLeader?: BrokerId | undefined;
   /**
-   * Whether to persist every commit index change and send it to followers immediately, so that it survives a
-   * restart. Intended for groups with few writes.
+   * Whether every change of the commit index is persisted and sent to followers immediately. If true, the commit
+   * index survives a restart. Intended for groups with few writes.
    */
   readonly persistCommit: boolean;
   readonly tuning: RaftTuning;
   /**
-   * Returns false after the broker starts shutting down. From then on, the replica never campaigns or accepts a
-   * leadership transfer. Defaults to always true.
+   * Returns whether the replica may campaign or accept a leadership transfer. Returns false after the broker starts
+   * shutting down. If omitted, the replica may always lead.
    */
   readonly mayLead?: () => boolean;
   /** Returns a uniformly distributed random number in [0, 1). */

@@ -1,4 +1,7 @@
-/** Tracks the durable index of a log. Assumes that writes complete in order. */
+/**
+ * Tracks the durable index of a log, which is the highest index that has been fsynced. Assumes that writes complete
+ * in order.
+ */
 
 import { type LogIndex } from './types.js';
 
@@ -28,15 +31,19 @@ export class DurabilityTracker {
     return this.#submitted;
   }
 
-  /** Records that write `sequence`, which covers the log up to `last`, was submitted to storage. */
+  /**
+   * Records that a write was submitted to storage. `sequence` identifies the write, and `last` is the highest log
+   * index that it covers.
+   */
   submitted(sequence: number, last: LogIndex): void {
     this.#writes.push({ sequence, last });
     this.#submitted = last;
   }
 
   /**
-   * Records that all writes up to `sequence` are durable. A truncation lowers the last index of pending writes, so
-   * a late completion never covers the entries that replaced theirs (the ABA race in etcd's async storage tests).
+   * Records that all writes up to `sequence` are durable. Truncation lowers the last index of each pending write. A
+   * write that completes after a truncation therefore never marks the replacement entries as durable (the ABA race
+   * in etcd's async storage tests).
    */
   persisted(sequence: number): void {
     let done = 0;

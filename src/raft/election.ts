@@ -22,14 +22,14 @@ import {
 import { asTerm, type BrokerId, type Term } from './types.js';
 
 /**
- * Number of rank delays by which a replica postpones its campaign after granting a pre-vote. Exceeds one round of
- * voting for many groups.
+ * How long a replica postpones its own campaign after granting a pre-vote, as a multiple of `rankDelayMs`. The
+ * delay exceeds one round of voting, even when many Raft groups hold elections at once.
  */
 const PRE_VOTE_DEFER_RANKS = 5;
 
 /**
- * Starts a pre-vote, which checks whether a campaign could win without changing any term (Ongaro's thesis, section
- * 9.6). Skips peers that are down.
+ * Starts a pre-vote (Ongaro's thesis, section 9.6). A pre-vote checks whether this replica could win an election,
+ * and does not increment the term. Skips peers that are down.
  */
 export function startPreVote(state: RaftState, nowMs: number): void {
   invariant(state.role !== 'leader' && isVoter(state), 'only a voter that is not the leader may campaign');
@@ -43,8 +43,8 @@ export function startPreVote(state: RaftState, nowMs: number): void {
 }
 
 /**
- * Starts an election in a new term (Raft section 5.2). The candidate counts its own vote and sends vote requests
- * only after that vote is durable, so it never campaigns twice in one term.
+ * Starts an election in a new term (Raft section 5.2). The candidate first persists its vote for itself. Only then
+ * does it count that vote and send vote requests, so it never campaigns twice in one term.
  */
 export function startCampaign(state: RaftState, nowMs: number, leadershipTransfer: boolean): void {
   invariant(state.role !== 'leader' && isVoter(state), 'only a voter that is not the leader may campaign');
@@ -64,9 +64,9 @@ export function startCampaign(state: RaftState, nowMs: number, leadershipTransfe
 }
 
 /**
- * Starts term 1 of a group that has an initial leader. The initial leader implicitly holds all other votes, and
- * takes over after its own vote is durable so that it cannot start the term twice. Other replicas wait for it.
- * Returns false if the group has no reachable initial leader or needs a normal election.
+ * Starts term 1 of a group that has an initial leader. All other voters implicitly vote for the initial leader and
+ * wait for it. The initial leader takes over only after persisting its own vote, so that it cannot start term 1
+ * twice. Returns false if the group has no reachable initial leader or needs a normal election.
  */
 export function startInitialTerm(state: RaftState, nowMs: number): boolean {
   const { id, initialLeader, tuning } = state.config;
@@ -90,8 +90,9 @@ export function startInitialTerm(state: RaftState, nowMs: number): boolean {
 }
 
 /**
- * Follows the initial leader on its announcement, if this replica is waiting for it. Other replicas learn the
- * leader from an append, which also tells them whether they were removed.
+ * Handles the initial leader's announcement. This replica becomes a follower only if it was waiting for that
+ * leader. Any other replica learns the leader from an append request, because an append also tells a replica
+ * whether it was removed from the group.
  */
 export function followInitialLeader(state: RaftState, nowMs: number, leader: BrokerId, term: Term): void {
   if (leader !== state.config.initialLeader || leader !== state.awaited || term !== state.term) return;
@@ -107,13 +108,13 @@ export function countOwnVote(state: RaftState, nowMs: number): void {
 }
 
 /**
- * Handles a vote or pre-vote request. Learners and non-members also vote, because the candidate may have a newer
- * membership in which they are voters (etcd/raft, campaign_learner_must_vote). The candidate's membership
- * determines which votes count.
+ * Handles a vote or pre-vote request. Learners and non-members also vote, because they may be voters in the
+ * candidate's newer membership (etcd/raft, campaign_learner_must_vote). The candidate's membership determines which
+ * votes count.
  */
 export function onVoteRequest(state: RaftState, nowMs: number, request: VoteRequest): void {
   learnCommit(state, nowMs, request);
-  // A leader that requests votes for a later term has stepped down, whatever the result of the election.
+  // If the current leader requests votes for a later term, it has stepped down, regardless of the election result.
   if (request.term > state.term && request.from === state.leader) {
     endLeadership(state, nowMs, request.from, state.term);
   }
@@ -145,8 +146,8 @@ export function onVoteRequest(state: RaftState, nowMs: number, request: VoteRequ
 }
 
 /**
- * Returns whether to reject a vote because the current leader is still reachable. Campaigns started by a leadership
- * transfer are exempt.
+ * Implements leader stickiness: returns whether to reject a vote request because the current leader is still
+ * reachable. Elections started by a leadership transfer are exempt.
  */
 function sticksToLeader(state: RaftState, request: VoteRequest): boolean {
   const { leader } = state;
@@ -155,8 +156,9 @@ function sticksToLeader(state: RaftState, request: VoteRequest): boolean {
 }
 
 /**
- * Schedules an append to a campaigning voter if the leader has none in flight. In an idle group, the voter would
- * otherwise never learn the leader, and the leader would never learn of the voter's later term.
+ * Schedules an append request to a campaigning voter, unless an append to that voter is already in flight. Without
+ * this request, the voter in an idle group would never discover the leader, and the leader would never see the
+ * voter's higher term.
  */
 function announceLeader(state: RaftState, voter: BrokerId): void {
   const progress = state.leadership?.progress.get(voter);
@@ -164,7 +166,8 @@ function announceLeader(state: RaftState, voter: BrokerId): void {
 }
 
 /**
- * Advances the commit index from a vote message. This is safe if the local log has the same entry at that index.
+ * Advances the commit index to the commit index in a vote message. Doing so is safe if the local entry at that
+ * index has the same term as the sender's entry.
  */
 function learnCommit(state: RaftState, nowMs: number, claim: CommitClaim): void {
   const { log, role } = state;
@@ -237,7 +240,8 @@ function tallyVotes(state: RaftState, nowMs: number): void {
   switch (voteResult(voters.length, granted, rejected)) {
     case 'won':
       if (state.role === 'preCandidate') startCampaign(state, nowMs, false);
-      // An initial leader holds the other votes before its own vote is durable, and must wait for that write.
+      // An initial leader starts with the implicit votes of all other voters, but must still wait until its own
+      // vote is durable.
       else if (campaign.votes.has(state.config.id)) becomeLeader(state, nowMs);
       break;
     case 'lost':
@@ -249,8 +253,8 @@ function tallyVotes(state: RaftState, nowMs: number): void {
 }
 
 /**
- * Postpones this replica's campaign after it grants a pre-vote. Does so only once per candidate, so that repeated
- * pre-votes from a candidate that cannot win do not block one that can.
+ * Postpones this replica's campaign after it grants a pre-vote. Each candidate can cause only one postponement.
+ * Otherwise, repeated pre-votes from a candidate that cannot win would block the election.
  */
 function deferCampaign(state: RaftState, nowMs: number, candidate: BrokerId): void {
   if (state.role !== 'follower' || state.awaited === candidate) return;
@@ -260,8 +264,8 @@ function deferCampaign(state: RaftState, nowMs: number, candidate: BrokerId): vo
 }
 
 /**
- * Waits one election timeout for the candidate that received this replica's vote. `lostPeer` ends the wait if the
- * link fails. If the link is already down, waits only `unconfirmedLeaderMs`.
+ * Resets the election timer after this replica grants a vote. If the link to the candidate is already down, the
+ * timer is set to only `unconfirmedLeaderMs`. If the link fails later, `lostPeer` ends the wait.
  */
 function awaitCandidate(state: RaftState, nowMs: number, candidate: BrokerId): void {
   state.awaited = candidate;
@@ -270,8 +274,8 @@ function awaitCandidate(state: RaftState, nowMs: number, candidate: BrokerId): v
 }
 
 /**
- * Handles a lost link: counts the peer's missing vote as a rejection, and schedules a campaign if the peer was the
- * leader or the awaited candidate.
+ * Handles a lost link to a peer. Counts the peer's outstanding vote as a rejection. Schedules a campaign if the
+ * peer was the leader or the candidate that this replica was waiting for.
  */
 export function lostPeer(state: RaftState, nowMs: number, peer: BrokerId): void {
   tallyVotes(state, nowMs);
@@ -281,7 +285,7 @@ export function lostPeer(state: RaftState, nowMs: number, peer: BrokerId): void 
   }
 }
 
-/** Counts a failed vote request as a rejection, so that the campaign does not wait for it. */
+/** Counts a failed vote request as a rejection, so that the campaign does not wait for a response. */
 export function onVoteRequestFailed(state: RaftState, nowMs: number, request: VoteRequest): void {
   countVote(state, nowMs, request.to, request.preVote, request.term, false);
 }

@@ -15,8 +15,8 @@ export function onAppend(state: RaftState, nowMs: number, append: Append): void 
   checkOneLeader(state, append);
   checkLeaderCompleteness(state.log, append);
   becomeFollower(state, nowMs, append.term, append.from);
-  // An append that starts before the snapshot index is stale. The snapshot covers only committed entries, so they
-  // match.
+  // An append request that starts before the snapshot index is stale. The snapshot covers only committed entries,
+  // so the log matches the leader's log up to the snapshot index.
   const late = append.prevLogIndex < state.log.baseIndex;
   if (!late && state.log.termAt(append.prevLogIndex) !== append.prevLogTerm) {
     reject(state, append);
@@ -38,8 +38,8 @@ export function onAppend(state: RaftState, nowMs: number, append: Append): void 
 }
 
 /**
- * Rejects an append with a hint for where the logs may match. Finding the match takes at most one round trip per
- * term.
+ * Rejects an append request and includes a conflict hint that tells the leader where to probe next. With the hint,
+ * the leader needs at most one round trip per term to find the match index.
  */
 function reject(state: RaftState, append: Append): void {
   const hintIndex = state.log.findConflictByTerm(append.prevLogIndex, append.prevLogTerm);
@@ -52,8 +52,8 @@ function reject(state: RaftState, append: Append): void {
     rejectedIndex: append.prevLogIndex,
     hintIndex,
     hintTerm: state.log.termAt(hintIndex) ?? ZERO_TERM,
-    // Read rounds restart at 1 in each term, so a round from an earlier term must not confirm one in this term
-    // (B29).
+    // ReadIndex round numbers restart at 1 in each term. Do not echo a round from an earlier term, because it could
+    // wrongly confirm a read in the current term (B29).
     readRound: append.term === state.term ? append.readRound : 0,
   });
 }

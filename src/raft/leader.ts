@@ -67,7 +67,9 @@ export function becomeLeader(state: RaftState, nowMs: number): void {
   if (!opensLog) state.log.append({ index: next, term: state.term, kind: ENTRY_KIND.NOOP, payload: EMPTY });
 }
 
-/** Appends one entry to the leader's log. The next `Ready` replicates and persists it. */
+/**
+ * Appends one entry to the leader's log. The entry is replicated and persisted as part of the next `Ready` batch.
+ */
 export function propose(state: RaftState, kind: EntryKind, payload: Uint8Array): ProposeResult {
   const { leadership } = state;
   if (leadership === undefined) return { ok: false, reason: 'notLeader' };
@@ -108,8 +110,8 @@ export function onAppendReply(state: RaftState, nowMs: number, reply: AppendRepl
 }
 
 /**
- * Advances the commit index to the highest entry of the current term that is durable on a quorum (Raft section
- * 5.4.2, figure 8; I5, I6). The leader counts its own log only up to its durable index.
+ * Advances the commit index to the highest current-term entry that is durable on a quorum (Raft section 5.4.2,
+ * figure 8; I5, I6). The leader's own entries count toward the quorum only after they are fsynced.
  */
 export function advanceCommit(state: RaftState, nowMs: number): void {
   const { leadership, log } = state;
@@ -138,7 +140,8 @@ function release(leadership: Leadership, index: LogIndex): void {
 }
 
 /**
- * Updates the leader's state after a membership change is committed. Resigns if the leader is no longer a voter.
+ * Updates the leader's state after a membership change is committed. The leader steps down if it is no longer a
+ * voter.
  */
 function applyMembership(state: RaftState, nowMs: number): void {
   const { leadership, log } = state;
@@ -156,7 +159,7 @@ function applyMembership(state: RaftState, nowMs: number): void {
   }
   watchQuorum(state, nowMs);
   expireTransfer(state, nowMs);
-  // The new membership may have a smaller quorum that already stores more entries.
+  // The new membership may have a smaller quorum, so more entries may now be committed.
   advanceCommit(state, nowMs);
 }
 
@@ -176,7 +179,8 @@ export function fillAppends(state: RaftState, nowMs: number): void {
       if (gone || progress.state === 'snapshot') sendChunk(state, nowMs, peer, progress);
       else sendAppend(state, leadership, nowMs, peer, progress);
     }
-    // A follower with a full window needs no commit timer, because its next response triggers another send.
+    // A follower at its in-flight limit needs no commit index timer, because the follower's next response triggers
+    // another send.
     if (progress.commitSent < log.commitIndex && progress.isOpen(tuning)) doesCommitWait = true;
   }
   leadership.commitDueMs = doesCommitWait ? Math.min(leadership.commitDueMs, nowMs + piggybackMs) : Infinity;
@@ -188,7 +192,7 @@ export function resetProgress({ leadership, log }: RaftState, follower: BrokerId
   leadership.progress.set(follower, new Progress(asLogIndex(log.lastIndex + 1)));
 }
 
-/** Returns followers to the probe state if they have not responded within `retransmitMs` on a live link (B35). */
+/** Moves a connected follower back to the `probe` state if it has not responded within `retransmitMs` (B35). */
 export function retransmit(state: RaftState, nowMs: number): void {
   for (const [peer, progress] of state.leadership?.progress ?? []) {
     const dueMs = retransmitDueMs(state, peer, progress);
@@ -209,7 +213,7 @@ export function leaderDeadlineMs(state: RaftState, leadership: Leadership): numb
   return deadlineMs;
 }
 
-/** Starts the CheckQuorum timer if no quorum is reachable, and clears it otherwise. */
+/** Starts the CheckQuorum timer if no quorum is reachable. Clears the timer if a quorum is reachable. */
 export function watchQuorum(state: RaftState, nowMs: number): void {
   const { leadership } = state;
   if (leadership === undefined) return;
@@ -244,9 +248,13 @@ function sendAppend(
 ): void {
   const prevLogIndex = asLogIndex(progress.next - 1);
   const prevLogTerm = state.log.termAt(prevLogIndex);
-  invariant(prevLogTerm !== undefined, 'the entry before the next index must be in the log', {
-    prevLogIndex,
-  });
+  invariant(
+    prevLogTerm !== undefined,
+    "the entry before a follower's next index must be in the leader's log",
+    {
+      prevLogIndex,
+    },
+  );
   const isBehind = progress.next <= state.log.lastIndex;
   const entries = isBehind ? state.log.entries(progress.next, state.config.tuning.appendBytesMax) : [];
   if (isBehind && entries.length === 0) {

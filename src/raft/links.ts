@@ -1,6 +1,6 @@
 /**
- * Handles changes in the state of links to other brokers. Failure detection runs outside Raft, once per pair of
- * brokers for all groups.
+ * Handles changes in the state of links to other brokers. Failure detection runs outside Raft. All Raft groups
+ * share one failure detector per pair of brokers.
  */
 
 import { lostPeer, startInitialTerm } from './election.js';
@@ -32,8 +32,8 @@ export function linkUp(state: RaftState, nowMs: number, peer: BrokerId): void {
 }
 
 /**
- * Handles a reconnect during which the link was never reported down. The peer may have restarted or dropped this
- * replica, so if it is the leader, it must make contact within `unconfirmedLeaderMs`.
+ * Handles a reconnect of a link that was never reported down. The peer may have restarted or removed this replica.
+ * If the peer is the leader, this replica expects a message from the leader within `unconfirmedLeaderMs`.
  */
 export function linkReconnected(state: RaftState, nowMs: number, peer: BrokerId): void {
   linkUp(state, nowMs, peer);
@@ -42,7 +42,7 @@ export function linkReconnected(state: RaftState, nowMs: number, peer: BrokerId)
   state.electionDeadlineMs = nowMs + state.config.tuning.unconfirmedLeaderMs;
 }
 
-/** Handles a link going down because the peer is suspected to have failed or to be unreachable. */
+/** Handles a link going down. The failure detector suspects that the peer has crashed or is unreachable. */
 export function linkDown(state: RaftState, nowMs: number, peer: BrokerId): void {
   state.alive.delete(peer);
   state.leadership?.leaving.delete(peer);

@@ -2,8 +2,8 @@
  * The Raft log of one replica: the term of each entry, the commit index and the durable index.
  *
  * All indexes are inclusive, with base <= commit <= last and durable <= last. `base` is the last entry covered by
- * the snapshot. `durable` can be lower than `commit` if a quorum of other replicas has the entries. Entries are
- * held in memory until `takeUnwritten` passes them to storage, and are then read through the `EntrySource`.
+ * the snapshot. `durable` can be lower than `commit` if a quorum of other replicas has the entries. Entries stay in
+ * memory until `takeUnwritten` passes them to storage. After that, entries are read through the `EntrySource`.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -27,21 +27,24 @@ export interface Snapshot {
 /** Reads entries that have been passed to storage. */
 export interface EntrySource {
   /**
-   * Returns entries in [from, to), up to `bytesMax` payload bytes but at least one entry. Returns no entries if
-   * they are temporarily unreadable, in which case the leader retries later.
+   * Returns entries in [from, to), limited to `bytesMax` payload bytes. The first entry is returned even if it
+   * exceeds the limit. If the entries are temporarily unreadable, returns an empty list and the leader retries
+   * later.
    */
   entries(from: LogIndex, to: LogIndex, bytesMax: number): readonly Entry[];
 }
 
 /**
- * Receives every log change synchronously and in order, before it is durable. This keeps derived state, such as
- * offsets and pending commands, consistent with the in-memory log.
+ * Observer that is notified of every log change synchronously and in order, before the change is durable. Observers
+ * keep derived state, such as offsets and pending commands, consistent with the in-memory log.
  */
 export interface LogObserver {
   appended(entry: Entry): void;
   /** Called when the entries at `index` and above are truncated. */
   truncatedFrom(index: LogIndex): void;
-  /** Called when a newer snapshot replaces the whole log and all state derived from it. */
+  /**
+   * Called when a newer snapshot replaces the whole log. The observer must replace all state derived from the log.
+   */
   restored(snapshot: Snapshot): void;
 }
 
@@ -54,7 +57,7 @@ export interface RecoveredLog extends RecoveredTerms {
   readonly lastIndex: LogIndex;
 }
 
-/** Data that has not been passed to storage yet: a new snapshot, if any, and the entries after it. */
+/** Data that has not been passed to storage yet: new entries, optionally preceded by a new snapshot. */
 export interface Unwritten {
   readonly snapshot: Snapshot | undefined;
   readonly entries: readonly Entry[];
@@ -119,7 +122,7 @@ export class RaftLog {
     return this.#snapshot;
   }
 
-  /** The active membership, which is the latest one known to be committed. */
+  /** The active membership: the latest membership that is known to be committed. */
   get membership(): Membership {
     return this.#memberships.active(this.#commit).membership;
   }
@@ -157,8 +160,8 @@ export class RaftLog {
   }
 
   /**
-   * Returns the term of the entry at `index`, 0 for index 0, or undefined if `index` is below the base or above the
-   * last index.
+   * Returns the term of the entry at `index`. Index 0 has term 0. Returns undefined if `index` is below the
+   * snapshot index or above the last index.
    */
   termAt(index: LogIndex): Term | undefined {
     return index > this.#last ? undefined : this.#terms.at(index);
@@ -188,10 +191,10 @@ export class RaftLog {
   /**
    * Appends entries from the leader after the matching index `prev` (Raft section 5.3).
    *
-   * Skips entries that are already in the log, so a delayed or duplicate append never truncates it. Only a
-   * conflicting term causes truncation, and never at or below the commit index (I7).
+   * Entries that are already in the log are skipped, so a delayed or duplicate request never truncates the log.
+   * Only an entry with a conflicting term causes truncation. Committed entries are never truncated (I7).
    *
-   * @returns The index of the last of `entries`, or `prev` if there are none.
+   * @returns The index of the last entry in `entries`, or `prev` if `entries` is empty.
    */
   appendAfter(prev: LogIndex, entries: readonly Entry[]): LogIndex {
     let skipped = 0;
@@ -209,8 +212,8 @@ export class RaftLog {
   }
 
   /**
-   * Returns entries starting at `from`, up to `bytesMax` payload bytes but at least one entry. Returns no entries
-   * if they are temporarily unreadable.
+   * Returns entries starting at `from`, limited to `bytesMax` payload bytes. The first entry is returned even if it
+   * exceeds the limit. Returns an empty list if the entries are temporarily unreadable.
    */
   entries(from: LogIndex, bytesMax: number): readonly Entry[] {
     invariant(from > this.baseIndex && from <= this.#last, 'a read must start within the log', {
@@ -233,15 +236,18 @@ export class RaftLog {
   }
 
   /**
-   * Returns the highest index at or below `index` whose term is at most `term`. This is the last position at which
-   * the local log can match a log that has `term` at `index`. It limits backtracking to one probe per term
-   * (etcd/raft, `findConflictByTerm`).
+   * Returns the highest index at or below `index` whose term is at most `term`. If another log has `term` at
+   * `index`, the two logs cannot match beyond the returned index. This search limits log backtracking to one probe
+   * per term (etcd/raft, `findConflictByTerm`).
    */
   findConflictByTerm(index: LogIndex, term: Term): LogIndex {
     return this.#terms.lastNotAbove(asLogIndex(Math.min(index, this.#last)), term);
   }
 
-  /** Advances the commit index to `index` if that is higher. Returns whether the commit index changed. */
+  /**
+   * Advances the commit index to `index`. The commit index never decreases. Returns whether the commit index
+   * changed.
+   */
   commitTo(index: LogIndex): boolean {
     if (index <= this.#commit) return false;
     invariant(index <= this.#last, 'the commit index must not exceed the last index', {
@@ -252,7 +258,10 @@ export class RaftLog {
     return true;
   }
 
-  /** Returns the unwritten snapshot and entries, and marks them as submitted in write `sequence`. */
+  /**
+   * Returns the snapshot and entries that have not been passed to storage, and marks them as submitted. `sequence`
+   * identifies the storage write.
+   */
   takeUnwritten(sequence: number): Unwritten {
     const entries = this.#unwritten;
     const snapshot = this.#snapshotUnwritten ? this.#snapshot : undefined;

@@ -1,15 +1,18 @@
 /**
- * Tracks the memberships in a Raft log: the one at its base, and those in its entries.
+ * Tracks the memberships in a Raft log: the base membership and the memberships stored in log entries.
  *
- * A membership takes effect on a replica when the replica knows that it is committed, as in etcd/raft. In Ongaro's
- * thesis (section 4.1), it takes effect when it is appended. With that rule, a voter that is being removed and has
- * the longest log can neither campaign nor let others win until enough other voters return (thesis figure 4.6).
+ * As in etcd/raft, a membership takes effect on a replica when the replica learns that the membership is committed.
+ * In Ongaro's thesis (section 4.1), a membership takes effect on append. The thesis rule can stall an election when
+ * a voter that is being removed has the longest log. That voter cannot campaign, and no other voter can win until
+ * enough voters return (thesis figure 4.6).
  *
- * The active membership does not depend only on the commit index, which a restart can lose. A leader appends a
- * membership only after the previous one is committed (changes.ts), so every membership in a log except the newest
- * is committed. Two replicas that could win the same term therefore use equal or consecutive memberships, whose
- * majorities overlap (I3, I12). A replica with an older membership cannot win, because it lacks an entry that is
- * durable on a majority of the intermediate membership.
+ * A restart can lose the commit index, so the active membership is also inferred from the log. A leader appends a
+ * membership only after the previous membership is committed (changes.ts), so only the newest membership in a log
+ * can be uncommitted.
+ *
+ * Two replicas that could win the same term therefore use equal or consecutive memberships, and the majorities of
+ * those memberships overlap (I3, I12). A replica with an older membership cannot win, because it lacks an entry
+ * that is durable on a majority of the intermediate membership.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -23,7 +26,7 @@ export interface MembershipAt {
 }
 
 export class Memberships {
-  /** The membership at the base of the log, followed by those in its entries in ascending index order. */
+  /** The base membership of the log, followed by the memberships from log entries in ascending index order. */
   #known: MembershipAt[];
 
   constructor(before: MembershipAt, later: readonly MembershipAt[]) {
@@ -59,7 +62,7 @@ export class Memberships {
     while (this.#known.length > 1 && this.newest.index >= index) this.#known.pop();
   }
 
-  /** Discards the memberships that precede the one that applies at `index`. */
+  /** Discards the memberships that were superseded at or before `index`. */
   compactTo(index: LogIndex): void {
     this.#known = [this.at(index), ...this.#known.filter((one) => one.index > index)];
   }

@@ -11,9 +11,10 @@ interface Addressed {
 }
 
 /**
- * The sender's commit index, carried in vote messages. A receiver with the same entry at that index advances its
- * own commit index. Without this, a replica that restarted and lost the commit of a membership change could wait
- * forever for votes from the old voters (raft-rs, "maybe_commit_by_vote").
+ * The sender's commit index, included in vote messages. If the receiver has the same entry at that index, the
+ * receiver advances its own commit index. A restarted replica may not know that a membership change was committed.
+ * Without this field, that replica could wait forever for votes from the old voters (raft-rs,
+ * "maybe_commit_by_vote").
  */
 export interface CommitClaim {
   readonly commitIndex: LogIndex;
@@ -50,11 +51,14 @@ export interface Append extends Addressed {
   readonly leaderCommit: LogIndex;
   /** Consecutive entries starting at `prevLogIndex` + 1. */
   readonly entries: readonly Entry[];
-  /** The latest ReadIndex round that the leader started in `term`, or 0 if there is none. See reads.ts. */
+  /**
+   * The latest ReadIndex (linearizable read) round that the leader started in `term`, or 0 if there is none. See
+   * reads.ts.
+   */
   readonly readRound: number;
 }
 
-/** The response to an `Append`. Sent only after the state that it reports is durable. */
+/** The response to an `Append`. The follower sends the response only after persisting the reported state. */
 export type AppendReply = AppendAccepted | AppendRejected;
 
 interface AppendReplyBase extends Addressed {
@@ -65,7 +69,7 @@ interface AppendReplyBase extends Addressed {
 
 export interface AppendAccepted extends AppendReplyBase {
   readonly accepted: true;
-  /** Highest index at which the follower's log matches the leader's and is durable. */
+  /** The match index. The follower's log is durable and matches the leader's log up to this index. */
   readonly matchIndex: LogIndex;
   /** The follower's commit index. */
   readonly commitIndex: LogIndex;
@@ -75,19 +79,19 @@ export interface AppendRejected extends AppendReplyBase {
   readonly accepted: false;
   /** The `prevLogIndex` of the rejected request. */
   readonly rejectedIndex: LogIndex;
-  /** Index at which the leader should probe next. `hintTerm` is the follower's term at that index. */
+  /** The log index that the leader should probe next. `hintTerm` is the follower's term at that index. */
   readonly hintIndex: LogIndex;
   readonly hintTerm: Term;
 }
 
-/** Reason for a leadership transfer. Raft passes it to the new leader without interpreting it. */
+/** Reason for a leadership transfer. The reason is opaque to Raft and is forwarded to the new leader. */
 export type TransferCause = 'REQUESTED' | 'SHUTDOWN' | 'BALANCED' | 'REASSIGNED' | 'DISK_FULL';
 
 /** Tells a caught-up follower to start an election immediately (Ongaro's thesis, section 3.10). */
 export interface TimeoutNow extends Addressed {
   readonly kind: 'timeoutNow';
   readonly cause: TransferCause;
-  /** Time for which the leader had been blocking writes when it sent this message, on its own clock. */
+  /** How long the leader had been blocking writes when it sent this message, measured on the leader's clock. */
   readonly blockedMs: number;
 }
 
@@ -101,8 +105,8 @@ interface SnapshotIdentity {
 }
 
 /**
- * One snapshot chunk, sent to a follower that needs entries that the leader has compacted (Raft section 7). The
- * first chunk is empty and asks how many bytes the follower already has.
+ * One chunk of a snapshot (Raft section 7). The leader sends a snapshot when a follower needs entries that were
+ * compacted. The first chunk is empty and asks how many bytes the follower already has.
  */
 export interface InstallSnapshot extends Addressed, SnapshotIdentity {
   readonly kind: 'installSnapshot';
@@ -115,14 +119,16 @@ export interface InstallSnapshot extends Addressed, SnapshotIdentity {
   readonly chunk: Uint8Array;
 }
 
-/** The response to an `InstallSnapshot`. Sent only after the state that it reports is durable. */
+/**
+ * The response to an `InstallSnapshot`. The follower sends the response only after persisting the reported state.
+ */
 export interface SnapshotReply extends Addressed, SnapshotIdentity {
   readonly kind: 'snapshotReply';
   /** Number of contiguous snapshot bytes that the follower has received. */
   readonly receivedBytes: number;
   /**
-   * Whether the follower's durable log matches up to `snapshotIndex`, through this snapshot or through existing
-   * entries.
+   * Whether the follower's durable log matches the leader's log up to `snapshotIndex`. True if the follower
+   * installed the snapshot or already had the entries.
    */
   readonly installed: boolean;
 }

@@ -25,26 +25,32 @@ interface Inflight {
   readonly bytes: number;
 }
 
-/** A snapshot transfer in progress. It retains the snapshot until it completes, even if the log has a newer one. */
+/**
+ * A snapshot transfer in progress. The transfer keeps sending the same snapshot even if the leader takes a newer
+ * snapshot.
+ */
 interface SnapshotTransfer {
   readonly snapshot: Snapshot;
   readonly checksum: number;
-  /** Position of the next chunk. Undefined until the follower reports how many bytes it has. */
+  /** Byte position of the next chunk. Undefined until the follower reports how many bytes it has received. */
   nextByte: number | undefined;
 }
 
 export class Progress {
   state: 'probe' | 'replicate' | 'snapshot';
-  /** Match index: the highest index at which the follower's durable log matches the leader's log. */
+  /** The match index. The follower's log is durable and matches the leader's log up to this index. */
   match = asLogIndex(0);
   /** Next index: the first entry of the next append. */
   next: LogIndex;
-  /** The highest commit index that the follower has acknowledged. `commitSent` is the last one sent to it. */
+  /**
+   * The highest commit index that the follower has acknowledged. `commitSent` is the last commit index sent to the
+   * follower.
+   */
   commitConfirmed = asLogIndex(0);
   commitSent = asLogIndex(0);
   /**
-   * The latest ReadIndex round sent to the follower. `readRoundAcked` is the latest that it acknowledged
-   * (reads.ts).
+   * The latest ReadIndex round sent to the follower. `readRoundAcked` is the latest round that the follower
+   * acknowledged (reads.ts).
    */
   readRoundSent = 0;
   readRoundAcked = 0;
@@ -53,8 +59,8 @@ export class Progress {
   /** The snapshot transfer. Set only in the `snapshot` state. */
   sending: SnapshotTransfer | undefined;
   /**
-   * Start of the retransmission timer: the first unacknowledged send or the latest response. Undefined if nothing
-   * is outstanding.
+   * Start time of the retransmission timer. Set by the first unacknowledged request and reset by each response.
+   * Undefined if no request is outstanding.
    */
   waitingSinceMs: number | undefined;
   #inflight: Inflight[] = [];
@@ -96,14 +102,17 @@ export class Progress {
     this.waitingSinceMs = nowMs;
   }
 
-  /** Records the ReadIndex round that an append carried. Call `sent` for the append itself. */
+  /**
+   * Records the ReadIndex round number that was sent in an append request. The caller must record the request
+   * separately with `sent`.
+   */
   sentRound(readRound: number): void {
     this.readRoundSent = readRound;
   }
 
   /**
-   * Records that the follower acknowledged a ReadIndex round in the leader's term. Ignores a round that this object
-   * never sent, which happens if the follower was removed and added again.
+   * Records that the follower acknowledged a ReadIndex round in the leader's term. Ignores a round that was not
+   * recorded as sent. Such an acknowledgement can arrive after the follower is removed and added again.
    */
   ackedRound(readRound: number): void {
     if (readRound > this.readRoundSent) return;
@@ -144,8 +153,9 @@ export class Progress {
    * Handles a rejected append by moving the next index back to `next`. Returns false and changes nothing if the
    * rejection is stale (etcd/raft, `MaybeDecrTo`).
    *
-   * A rejected probe at the match index means that the replica was deleted and recreated, which can happen to a
-   * learner, so the match index is reset. If that rejection was only delayed, the reset costs one extra probe.
+   * If the follower rejects a probe at the match index, the match index is reset. Such a rejection means that the
+   * replica was deleted and recreated, which can happen to a learner. If the rejection was only a delayed message,
+   * the reset costs one extra probe.
    */
   rejected(nowMs: number, rejectedIndex: LogIndex, next: LogIndex): boolean {
     if (rejectedIndex < this.match || this.state === 'snapshot') return false;
@@ -202,9 +212,9 @@ export class Progress {
   }
 
   /**
-   * Enters the `probe` state and discards in-flight tracking, after a lost link or a timeout. A follower that is
-   * already being probed keeps its next index, because restarting from an unknown match index would resend the
-   * whole log.
+   * Enters the `probe` state and clears the in-flight requests after a lost link or a timeout. A follower that is
+   * already in the `probe` state keeps its next index. Its match index is unknown, so restarting from the match
+   * index would resend the whole log.
    */
   toProbe(): void {
     if (this.state !== 'probe') this.next = asLogIndex(this.match + 1);

@@ -1,4 +1,4 @@
-/** Majority quorum calculations. Property tests compare them with a naive implementation. */
+/** Majority quorum calculations. Property tests compare these functions with a naive implementation. */
 
 import { invariant } from '../base/invariant.js';
 import type { LogIndex } from './types.js';

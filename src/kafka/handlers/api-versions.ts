@@ -2,7 +2,7 @@ import { API_VERSIONS } from '../protocol/apis.js';
 import { KAFKA_ERROR } from '../protocol/error-codes.js';
 import { serve, type ApiHandler } from './handler.js';
 
-/** Pattern that Kafka requires of a client's software name and software version. */
+/** Valid format of a client's software name and software version, as defined by Kafka. */
 const SOFTWARE_PATTERN = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 
 /** Creates the ApiVersions handler, which lists the supported APIs and their version ranges. */

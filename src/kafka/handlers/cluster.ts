@@ -55,8 +55,8 @@ export const describeLogDirs = serve(DESCRIBE_LOG_DIRS, async ({ topics: wanted 
 });
 
 /**
- * Handles DescribeAcls. Bellwether grants do not map to Kafka ACLs, so the response is SECURITY_DISABLED, which
- * Kafka tools can handle.
+ * Handles DescribeAcls by returning SECURITY_DISABLED, because Bellwether grants do not map to Kafka ACLs. Kafka
+ * tools tolerate this error code.
  */
 export const describeAcls = serve(DESCRIBE_ACLS, () => ({
   errorCode: KAFKA_ERROR.SECURITY_DISABLED,

@@ -16,14 +16,15 @@ export interface Endpoint {
 export const NO_BROKER = -1;
 
 /**
- * How long an unresponsive broker remains in metadata responses. While librdkafka is removing a broker, it ignores
- * new leaders for that broker's partitions and refreshes its metadata only a second later.
+ * How long an unresponsive broker remains in Metadata responses. Removing the broker immediately would slow down
+ * failover for librdkafka. While librdkafka removes a broker, it ignores the new leaders of that broker's
+ * partitions until its next metadata refresh, one second later.
  */
 const UNRESPONSIVE_BROKER_GRACE_MS = 10_000;
 
 /**
- * Returns, by broker ID, the endpoints of the brokers that have a Kafka listener and are alive or failed only
- * recently.
+ * Returns the Kafka endpoints, keyed by broker ID. Excludes brokers without a Kafka listener and brokers that have
+ * been unresponsive for longer than the grace period.
  */
 export function endpointsOf(brokers: readonly KnownBroker[]): ReadonlyMap<string, Endpoint> {
   const available = brokers.filter(
@@ -38,8 +39,8 @@ export function endpointsOf(brokers: readonly KnownBroker[]): ReadonlyMap<string
 }
 
 /**
- * Returns a function that maps a Kafka node ID to a broker ID. An unknown node ID is converted to a string, so that
- * later validation rejects it as an unknown broker.
+ * Returns a function that maps a Kafka node ID to a broker ID. The function maps an unknown node ID to its string
+ * form, which later fails validation as an unknown broker.
  */
 export async function brokerNames({ service, caller }: RequestContext): Promise<(number: number) => string> {
   const { brokers } = await service.describeMembers(caller, {}, { timeoutMs: Infinity });
@@ -47,7 +48,10 @@ export async function brokerNames({ service, caller }: RequestContext): Promise<
   return (number) => names.get(number) ?? String(number);
 }
 
-/** Current partition leaders, for the response to a client that sent its request to a non-leader (KIP-951). */
+/**
+ * Leader hints (KIP-951). They tell a client the current partition leaders after the client sent a request to a
+ * non-leader.
+ */
 export interface LeaderHints {
   /** Returns the leader hint for an error, or undefined if the error has none. */
   of(error: BellwetherError): { readonly leaderId: number; readonly leaderEpoch: number } | undefined;
@@ -80,8 +84,8 @@ export async function leaderHints(
  * Returns whether it is safe to send leader hints to a client.
  *
  * Before version 2, `@platformatic/kafka` treats a response with a hint as malformed and retries the whole request.
- * It reports its software name only on its first connection, whereas other clients that support hints report theirs
- * on every connection. Unidentified clients therefore get no hints.
+ * That client reports its software name only on its first connection, so unidentified clients get no hints. Other
+ * clients that support hints report their name on every connection.
  */
 function supportsLeaderHints({ name, version }: ClientSoftware): boolean {
   return name !== '' && (name !== 'platformatic-kafka' || Number.parseInt(version, 10) >= 2);

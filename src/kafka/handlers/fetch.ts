@@ -7,7 +7,7 @@ import { serve } from './handler.js';
 
 /**
  * Maximum record bytes in a Fetch response, regardless of the client's limit. The first batch is returned even if
- * it is larger.
+ * it exceeds this maximum.
  */
 const RESPONSE_BYTES_MAX = 8_388_608;
 const NO_OFFSET = -1;

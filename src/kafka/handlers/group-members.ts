@@ -6,12 +6,13 @@ import { FIND_COORDINATOR, HEARTBEAT, JOIN_GROUP, LEAVE_GROUP, SYNC_GROUP } from
 import { type RequestContext, serve } from './handler.js';
 
 /**
- * Call options for membership requests. They need no timeout because the group's session and rebalance timeouts
- * apply.
+ * Call options for group membership requests. No call timeout is set, because the group's session timeout and
+ * rebalance timeout already apply.
  */
 const MEMBERSHIP_CALL = { timeoutMs: Infinity };
 /**
- * Maximum time that FindCoordinator waits for `__consumer_offsets`, which is created when the first group needs it.
+ * Maximum time that FindCoordinator waits for the `__consumer_offsets` topic to become available. The topic is
+ * created on first use.
  */
 const FIND_COORDINATOR_TIMEOUT_MS = 5_000;
 /** First JoinGroup version in which the broker can respond with MEMBER_ID_REQUIRED (KIP-394). */
@@ -44,8 +45,9 @@ const NO_COORDINATOR = {
 async function coordinatorOf(group: string, isTransaction: boolean, context: RequestContext) {
   const { service, caller, connection } = context;
   if (isTransaction) {
-    // With any code other than TRANSACTIONAL_ID_AUTHORIZATION_FAILED, librdkafka retries until it times out and
-    // does not report the cause. The Java client shows the error message of INVALID_REQUEST.
+    // Choose an error code that the client reports to the user. The Java client shows the message of
+    // INVALID_REQUEST. librdkafka reports TRANSACTIONAL_ID_AUTHORIZATION_FAILED, but retries any other code until
+    // it times out.
     const isJava = connection.software.name === 'apache-kafka-java';
     const { INVALID_REQUEST, TRANSACTIONAL_ID_AUTHORIZATION_FAILED } = KAFKA_ERROR;
     const errorCode = isJava ? INVALID_REQUEST : TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
@@ -138,8 +140,8 @@ export const leaveGroup = serve(LEAVE_GROUP, async (request, { service, caller, 
   );
   const codes = leaving.map(({ memberId }, i) => {
     const rejection = isGroupRejection(left) ? left : left[i];
-    // If the coordinator has moved, the member has not joined the new one, so report success. kafkajs would crash
-    // its process on NOT_COORDINATOR.
+    // If the group coordinator has moved, report success, because the member has not joined at the new coordinator.
+    // Returning NOT_COORDINATOR would crash a kafkajs process.
     const isGone = rejection === undefined || (rejection.refusal === 'notCoordinator' && memberId !== '');
     return isGone ? KAFKA_ERROR.NONE : groupErrorCode(rejection);
   });
@@ -173,8 +175,8 @@ const GROUP_ERRORS: Partial<Record<Reason, GroupRejection['refusal']>> = {
 };
 
 /**
- * Awaits a coordinator call and converts a thrown `BellwetherError` to a group error. Unlisted reasons, such as a
- * broker failure or shutdown, become NOT_COORDINATOR.
+ * Awaits a group coordinator call and converts a thrown `BellwetherError` to a group error. A reason without a
+ * specific mapping, such as a broker failure or shutdown, becomes NOT_COORDINATOR.
  */
 export async function catchGroupError<T>(outcome: Promise<T>): Promise<T | GroupRejection> {
   try {

@@ -65,8 +65,8 @@ interface RequestedTopic {
 }
 
 /**
- * Returns a group's committed offsets. A requested partition that does not exist gets offset -1 and no error code,
- * because Kafka Streams treats such an error as fatal.
+ * Returns a group's committed offsets. For a partition that does not exist, returns offset -1 without an error
+ * code, because Kafka Streams treats an error here as fatal.
  */
 async function offsetsOf(
   group: string,

@@ -25,7 +25,10 @@ export interface ClientConnection {
   readonly isPrivate: boolean;
   readonly writes: ConnectionWrites;
   software: ClientSoftware;
-  /** Earliest time, from `performance.now()`, at which a Metadata request may wait for a leader election again. */
+  /**
+   * End of this connection's backoff period, from `performance.now()`. Until this time, Metadata requests do not
+   * wait for a leader election.
+   */
   leaderWaitFromMs: number;
   /** Closes the connection after all pending responses have been sent. */
   end(): void;
@@ -39,18 +42,21 @@ export interface RequestContext extends Pick<ClientConnection, 'service' | 'call
   readonly clientId: string;
   /** Aborted when the connection closes. */
   readonly signal: AbortSignal;
-  /** Aborted when the connection closes or when a later request is blocked by this one. Ends a long poll early. */
+  /**
+   * Signal that ends a long poll early. Aborted when the connection closes or when the current request blocks a
+   * later request.
+   */
   readonly interrupted: AbortSignal;
   /**
-   * Sets the single listener that is called when the response has been written to the socket or can no longer be
-   * sent.
+   * Sets the response completion listener, replacing any previous listener. The listener is called when the
+   * response has been written to the socket or can no longer be sent.
    */
   readonly onDelivered: (listener: () => void) => void;
 }
 
 /**
- * Handles one request. Resolves with the response, or with undefined if no response must be sent. If the promise
- * rejects, the connection is closed.
+ * Handles one request. Resolves with the response, or with undefined if the request gets no response. If the
+ * promise rejects, the connection is closed.
  */
 export type Handler<Request extends Shape, Response extends Shape> = (
   request: ValueOf<Request>,

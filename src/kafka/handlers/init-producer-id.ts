@@ -7,9 +7,9 @@ const TIMEOUT_MS = 5_000;
 const NO_PRODUCER = { producerId: -1, producerEpoch: -1 };
 
 /**
- * Handles InitProducerId by allocating a producer ID for an idempotent producer. A producer that requests an epoch
- * bump gets a new producer ID instead, which also keeps its earlier batches distinct from new ones. Transactional
- * IDs are rejected because transactions are not supported.
+ * Handles InitProducerId by allocating a producer ID for an idempotent producer. A request for an epoch bump
+ * returns a new producer ID instead. Like a new epoch, a new ID separates the producer's new batches from its
+ * earlier batches. Transactional IDs are rejected because transactions are not supported.
  */
 export const initProducerId = serve(INIT_PRODUCER_ID, async ({ transactionalId }, { service, caller }) => {
   if (transactionalId !== undefined) return { errorCode: KAFKA_ERROR.INVALID_REQUEST, ...NO_PRODUCER };

@@ -4,7 +4,9 @@ import { LIST_OFFSETS } from '../protocol/apis.js';
 import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { type RequestContext, serve } from './handler.js';
 
-/** Maximum time to wait for a quorum to confirm this broker's leadership. */
+/**
+ * Timeout for the linearizable read (ReadIndex), in which a quorum confirms that this broker is still the leader.
+ */
 const TIMEOUT_MS = 5_000;
 const NONE = -1;
 
@@ -48,8 +50,8 @@ async function lookUpOffset(
     );
     const isTimed = typeof at === 'object' || at === 'youngest';
     if (isTimed && found.timestampMs === undefined) return { errorCode: KAFKA_ERROR.NONE, ...none };
-    // If a batch uses an unsupported compression codec, only its first timestamp is known. Never report a timestamp
-    // earlier than the requested one.
+    // If a batch uses an unsupported compression codec, only the batch's first timestamp is known. Never report a
+    // timestamp earlier than the requested timestamp.
     const minTimestampMs = typeof at === 'object' ? at.timestampMs : NONE;
     const timestamp = Math.max(found.timestampMs ?? NONE, minTimestampMs);
     return { errorCode: KAFKA_ERROR.NONE, timestamp, offset: found.offset, leaderEpoch: found.term };

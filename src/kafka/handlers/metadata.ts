@@ -12,8 +12,10 @@ const AUTO_CREATE_TIMEOUT_MS = 5_000;
 const AUTO_CREATE_TOPICS_MAX = 100;
 /**
  * Maximum time that a Metadata request waits for a leader election. Waiting is faster than reporting no leader,
- * after which librdkafka retries only a second later. The wait can block the client's next requests, so a full wait
- * is followed by `LEADER_WAIT_BACKOFF_MS` without waiting.
+ * because librdkafka then backs off for one second.
+ *
+ * A waiting request can block the client's next requests. After a wait times out, Metadata requests on that
+ * connection do not wait for the next `LEADER_WAIT_BACKOFF_MS`.
  */
 const LEADER_WAIT_MS = 300;
 const LEADER_WAIT_BACKOFF_MS = 1_000;
@@ -117,7 +119,8 @@ function toTopicMetadata(
         errorCode: leader === undefined ? KAFKA_ERROR.LEADER_NOT_AVAILABLE : KAFKA_ERROR.NONE,
         partitionIndex: each.partition,
         leaderId: leader?.nodeId ?? NO_BROKER,
-        // Report an unknown epoch as -1. With 0, Java consumers would consider their cached metadata newer.
+        // Report an unknown leader epoch as -1. If the epoch were 0, Java consumers would discard this metadata as
+        // stale.
         leaderEpoch: each.term || -1,
         replicaNodes: numbers(each.replicas),
         isrNodes: numbers(each.inSyncReplicas),

@@ -21,7 +21,7 @@ interface Outcome {
   readonly errorMessage?: string;
 }
 
-/** Runs an operation that has no return value and returns its Kafka error code and message. */
+/** Runs an operation and returns the outcome as a Kafka error code and message. */
 async function outcomeOf(operation: KafkaOperation, act: () => Promise<unknown>): Promise<Outcome> {
   try {
     await act();
@@ -141,8 +141,8 @@ export const listPartitionReassignments = serve(
 );
 
 /**
- * Handles ElectLeaders by transferring leadership of each partition to its preferred leader, the first replica.
- * Leader balancing also does this automatically.
+ * Handles ElectLeaders by transferring the leadership of each partition to its preferred leader (the first
+ * replica). Automatic leader balancing performs the same transfers.
  */
 export const electLeaders = serve(
   ELECT_LEADERS,

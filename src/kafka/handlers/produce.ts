@@ -9,8 +9,9 @@ import { serve } from './handler.js';
 import type { ValueOf } from '../protocol/schema.js';
 
 /**
- * First Produce version that uses v2 record batches. Earlier versions are advertised but rejected: older librdkafka
- * releases disable compression unless those versions are advertised, but no release sends them.
+ * First Produce version that uses v2 record batches. The broker rejects earlier Produce versions but still
+ * advertises them, because older librdkafka releases otherwise disable compression. librdkafka never sends the
+ * earlier versions.
  */
 const RECORD_BATCH_V2_SINCE = 3;
 const NO_OFFSET = -1;
@@ -83,8 +84,8 @@ function recordErrorsOf(outcome: ProduceOutcome | number | undefined) {
 }
 
 /**
- * Copies a batch that occupies less than half of its underlying buffer. The log caches the batch for a while, which
- * would otherwise keep the whole buffer from being garbage collected.
+ * Copies a batch that occupies less than half of its underlying buffer. The log caches recent batches, and without
+ * the copy a small cached batch would prevent garbage collection of the whole buffer.
  */
 function copyIfSmallSlice(batch: Uint8Array): Uint8Array {
   return batch.length * 2 < batch.buffer.byteLength ? Buffer.from(batch) : batch;

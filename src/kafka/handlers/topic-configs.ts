@@ -12,9 +12,9 @@ const TYPE = { STRING: 2, LONG: 5, DOUBLE: 6, LIST: 7 } as const;
 const INT64_MAX = '9223372036854775807';
 
 /**
- * Kafka topic configs that have no effect in Bellwether, with the Kafka defaults that tools expect to see. Other
- * values are accepted and ignored, except for the configs in `FIXED_CONFIGS`, because ignoring those would imply
- * behavior that the broker does not provide.
+ * Kafka topic configs that have no effect in Bellwether. The values are the Kafka defaults, which tools expect to
+ * see. Setting a different value succeeds but is ignored. The configs in `FIXED_CONFIGS` reject a different value,
+ * because accepting it would imply a feature that the broker lacks.
  */
 const IGNORED_CONFIGS: Readonly<Record<string, string>> = {
   'compression.type': 'producer',

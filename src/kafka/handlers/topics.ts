@@ -7,7 +7,7 @@ import type { ValueOf } from '../protocol/schema.js';
 import { settingsOf } from './topic-configs.js';
 import { CREATE_TOPICS, DELETE_TOPICS } from '../protocol/topic-apis.js';
 
-/** Partition count or replication factor that selects the broker's default. */
+/** Sentinel value for the partition count or replication factor. It means that the broker's default applies. */
 const DEFAULT = -1;
 
 type CreatableTopic = ValueOf<typeof CREATE_TOPICS.request>['topics'][number];

@@ -1,6 +1,6 @@
 /**
- * Forwards a connection's Produce requests to a produce stream, which appends each partition's batches in arrival
- * order.
+ * Forwards a connection's Produce requests to a produce stream. The stream appends each partition's batches in
+ * arrival order.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';

@@ -6,16 +6,19 @@ const SIZE_BYTES = 4;
 /** Minimum request size: the API key, API version and correlation ID. */
 const MESSAGE_BYTES_MIN = 8;
 /**
- * Maximum request size, equal to Kafka's default `socket.request.max.bytes`. The first bytes of a TLS ClientHello
- * or an HTTP request decode to a larger size.
+ * Maximum request size, equal to Kafka's default `socket.request.max.bytes`. This limit also rejects a TLS
+ * ClientHello or an HTTP request, because their first bytes decode to a larger size.
  */
 const MESSAGE_BYTES_MAX = 104_857_600;
 
-/** Size up to which consecutive complete frames are copied into one shared buffer. */
+/**
+ * Target size of a shared frame buffer. Consecutive complete frames are copied into one buffer until the buffer
+ * reaches this size.
+ */
 const RUN_BYTES = 16_384;
 /**
- * Maximum size of a partial frame's buffer, as a multiple of the bytes received so far. This prevents a client from
- * allocating broker memory just by declaring a large frame size.
+ * Maximum size of a partial frame's buffer, as a multiple of the bytes received so far. Without this limit, a
+ * client could make the broker allocate memory just by declaring a large frame size.
  */
 const GROWTH_FACTOR = 8;
 
@@ -85,7 +88,10 @@ export class FrameReader {
   }
 }
 
-/** Returns the end position of the complete frames, starting at `start`, that will share one buffer. */
+/**
+ * Finds the consecutive complete frames at `start` that will share one buffer. Returns the position after the last
+ * of those frames.
+ */
 function endOfRun(chunk: Buffer, start: number): number {
   let end = start;
   while (end - start < RUN_BYTES && end + SIZE_BYTES <= chunk.length) {

@@ -21,7 +21,10 @@ import {
   uuid,
 } from './schema.js';
 
-/** Value of an authorized operations field that indicates that the operations are omitted. */
+/**
+ * Sentinel value for an authorized operations field. It means that the response does not list the authorized
+ * operations.
+ */
 export const AUTHORIZED_OPERATIONS_OMITTED = -(2 ** 31);
 
 const ENDPOINT = { nodeId: int32(), host: string(), port: int32(), rack: nullableString() };

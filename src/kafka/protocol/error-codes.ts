@@ -1,7 +1,7 @@
 /**
- * Maps Bellwether errors to Kafka error codes. Kafka clients treat an unexpected error code as fatal, so an API can
- * list the codes that its clients handle. The lists follow Apache Kafka's FetchCollector, ConsumerCoordinator,
- * AbstractCoordinator and OffsetFetcherUtils.
+ * Maps Bellwether errors to Kafka error codes. Kafka clients treat an unexpected error code as fatal, so some APIs
+ * are restricted to a list of codes that clients handle. The lists follow Apache Kafka's FetchCollector,
+ * ConsumerCoordinator, AbstractCoordinator and OffsetFetcherUtils.
  */
 import type { BellwetherError, Reason } from '../../errors/bellwether-error.js';
 import type { GroupRejection } from '../../groups/membership.js';
@@ -75,7 +75,8 @@ const CODES: Partial<Record<Reason, number>> = {
   NOT_LEADER: KAFKA_ERROR.NOT_LEADER_OR_FOLLOWER,
   NO_LEADER: KAFKA_ERROR.NOT_LEADER_OR_FOLLOWER,
   NOT_ENOUGH_REPLICAS: KAFKA_ERROR.NOT_ENOUGH_REPLICAS,
-  // The batch may have been written. librdkafka would interpret NOT_LEADER_OR_FOLLOWER as definitely not written.
+  // The batch may have been written. Do not use NOT_LEADER_OR_FOLLOWER, because librdkafka would then assume that
+  // the batch was not written.
   LEADERSHIP_LOST: KAFKA_ERROR.REQUEST_TIMED_OUT,
   COMMIT_TIMEOUT: KAFKA_ERROR.REQUEST_TIMED_OUT,
   REQUEST_TIMEOUT: KAFKA_ERROR.REQUEST_TIMED_OUT,
@@ -96,8 +97,8 @@ const CODES: Partial<Record<Reason, number>> = {
 };
 
 /**
- * Error codes that clients handle for each API. Any other code is replaced by the last entry in the list. Undefined
- * means that every code is allowed.
+ * The error codes that clients handle, per API. A code that is not in the list is replaced by the last code in the
+ * list. An undefined list allows every code.
  */
 const HANDLED_CODES = {
   produce: undefined,
@@ -180,8 +181,8 @@ function specificErrorCode(
     const isAhead = Number(metadata['expected_term']) > Number(metadata['term']);
     return isAhead ? KAFKA_ERROR.UNKNOWN_LEADER_EPOCH : KAFKA_ERROR.FENCED_LEADER_EPOCH;
   }
-  // A checksum mismatch may be caused by the network, so it gets the retriable CORRUPT_MESSAGE. A malformed batch
-  // gets INVALID_RECORD, because clients would otherwise retry it for minutes.
+  // The network can cause a checksum mismatch, so return the retriable CORRUPT_MESSAGE for a mismatch. For a
+  // malformed batch, return the non-retriable INVALID_RECORD, because clients would otherwise retry for minutes.
   if (reason === 'CORRUPT_RECORD_BATCH')
     return metadata['crc'] === undefined ? KAFKA_ERROR.INVALID_RECORD : KAFKA_ERROR.CORRUPT_MESSAGE;
   if (reason === 'UNSUPPORTED_RECORD_BATCH' && metadata['compression'] !== undefined)

@@ -1,8 +1,8 @@
 /**
- * Declares Kafka messages as schemas, from which both TypeScript types and codecs are derived. A schema specifies
- * the versions in which each field exists and is nullable. This module is the only place that implements length
- * encodings and the tagged fields that end each struct in flexible versions. The codec for a version is built on
- * first use.
+ * Declares Kafka messages as schemas. TypeScript types and codecs are derived from the schemas. For each field, a
+ * schema specifies which versions include the field and which versions allow null.
+ *
+ * Only this module implements length encodings and tagged fields. The codec for a version is built on first use.
  */
 import { MalformedMessageError, type WireReader, WireWriter } from './wire.js';
 
@@ -18,13 +18,13 @@ export interface Codec<T> {
 }
 
 export interface Field<T> {
-  /** Default value of the field in versions that do not include it. */
+  /** Value to use when the message version does not include the field. */
   readonly defaultValue: T;
   readonly since: number;
   readonly until: number;
   /**
    * Tag number of a tagged field, or undefined for a regular field. Tagged fields are written after the regular
-   * fields, and only if they have a value.
+   * fields. A tagged field without a value is omitted.
    */
   readonly tag: number | undefined;
   codec(format: MessageFormat): Codec<T>;
@@ -34,7 +34,7 @@ export interface FieldOptions {
   /** First (`since`) and last (`until`) version that includes the field. Defaults to all versions. */
   readonly since?: number;
   readonly until?: number;
-  /** First version in which the field is nullable. In earlier versions, undefined is written as an empty value. */
+  /** First version that allows null for the field. Earlier versions encode undefined as an empty value. */
   readonly nullSince?: number;
 }
 
@@ -91,8 +91,8 @@ export const uuid = scalar('', {
 });
 
 /**
- * Returns the codec for a length prefix: int16 for strings and int32 for other types, or an unsigned varint of the
- * length plus one in flexible versions.
+ * Returns the codec for a length prefix. Flexible versions use an unsigned varint that holds the length plus one.
+ * Other versions use int16 for strings and int32 for all other types.
  */
 function lengthCodec(isText: boolean, { isFlexible }: MessageFormat) {
   return {
@@ -135,7 +135,7 @@ function payload<T>(
   };
 }
 
-/** Wraps a nullable codec so that it rejects null when decoding. */
+/** Wraps a nullable codec in a codec that rejects null when decoding. */
 function required<T>(
   codec: (format: MessageFormat) => Codec<T | undefined>,
 ): (format: MessageFormat) => Codec<T> {
@@ -179,8 +179,8 @@ export const nullableBytes = (options: FieldOptions = {}): Field<Uint8Array | un
   field<Uint8Array | undefined>(undefined, options, data(options));
 
 /**
- * A bytes field that is written from multiple buffers, such as the record batches of a partition. It is never
- * written as null, because librdkafka would discard the whole response.
+ * A bytes field that is written from multiple buffers, such as the record batches of a partition. The field is
+ * never encoded as null, because librdkafka discards a response that contains a null here.
  */
 export const pieces = (options: FieldOptions = {}): Field<readonly Uint8Array[]> =>
   field<readonly Uint8Array[]>([], options, (format) => {
@@ -197,7 +197,7 @@ export const pieces = (options: FieldOptions = {}): Field<readonly Uint8Array[]>
     };
   });
 
-/** The element type of an array: either a struct or a single field that exists in all versions. */
+/** The element type of an array: either a struct or a single field. A single field must exist in all versions. */
 type Element = Shape | Field<unknown>;
 type ElementValue<E extends Element> = E extends Field<infer T> ? T : E extends Shape ? ValueOf<E> : never;
 
@@ -307,7 +307,7 @@ export function struct<S extends Shape>(shape: S, format: MessageFormat): Codec<
 export interface Api<Request extends Shape = Shape, Response extends Shape = Shape> {
   readonly key: number;
   readonly versions: readonly [first: number, last: number];
-  /** First flexible version. */
+  /** First API version that uses the flexible encoding (compact lengths and tagged fields). */
   readonly flexible: number;
   readonly request: Request;
   readonly response: Response;

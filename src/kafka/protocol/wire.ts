@@ -9,8 +9,8 @@ export class MalformedMessageError extends Error {}
 const NO_BYTES = Buffer.alloc(0);
 
 /**
- * Maximum total number of array elements and tagged fields in one message. Each element is decoded into an object,
- * and a maximum-size message can contain millions, which would block the event loop for seconds.
+ * Maximum total number of array elements and tagged fields in one message. Without this limit, a large message
+ * could contain millions of elements, and decoding them would block the event loop for seconds.
  */
 export const ELEMENTS_MAX = 100_000;
 
@@ -21,7 +21,10 @@ export const ELEMENTS_MAX = 100_000;
  */
 export class WireReader {
   readonly #bytes: Buffer;
-  /** Remaining element budget, shared with the sub-readers that `slice` creates. */
+  /**
+   * Number of elements that the message may still contain (see `ELEMENTS_MAX`). Shared with the readers that
+   * `slice` creates.
+   */
   readonly #elements: { left: number };
   #at = 0;
 
@@ -70,13 +73,13 @@ export class WireReader {
     return this.#bytes.subarray(at, at + size);
   }
 
-  /** Consumes the next `size` bytes and returns a reader limited to them. */
+  /** Consumes the next `size` bytes and returns a new reader for only those bytes. */
   slice(size: number): WireReader {
     return new WireReader(this.take(size), this.#elements);
   }
 
   /**
-   * Deducts `count` from the message's element budget. Call this before reading the elements.
+   * Counts `count` elements against the per-message element limit. Call this method before reading the elements.
    *
    * @throws MalformedMessageError if the message has too many elements
    */
@@ -129,7 +132,7 @@ export class WireWriter {
     this.#buffer.writeInt32BE(value, at);
   }
 
-  /** Reserves space for an int32 and returns a function that writes its value later. */
+  /** Reserves space for an int32. Returns a function that writes a value into the reserved space. */
   reserveInt32(): (value: number) => void {
     const at = this.#reserve(4);
     const buffer = this.#buffer;
