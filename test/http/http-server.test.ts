@@ -15,14 +15,14 @@ import { authority, brokerFolder, userFiles } from '../security/certificates.js'
 async function start(options: Omit<HttpServerOptions, 'onInternalError'> = {}) {
   const defects: unknown[] = [];
   const routes = {
-    '/open': { isOpen: true, answer: () => ({ status: 200, body: 'ok\n' }) },
-    '/good': { answer: () => ({ status: 200, body: 'yes\n' }) },
+    '/open': { isPublic: true, reply: () => ({ status: 200, body: 'ok\n' }) },
+    '/good': { reply: () => ({ status: 200, body: 'yes\n' }) },
     '/guarded': {
       allows: ({ token }: { readonly token?: string }) => token === 'good',
-      answer: () => ({ status: 200, body: 'yes\n' }),
+      reply: () => ({ status: 200, body: 'yes\n' }),
     },
     '/defect': {
-      answer: () => {
+      reply: () => {
         throw new Error('nobody may know');
       },
     },

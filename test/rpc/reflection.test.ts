@@ -118,7 +118,7 @@ describe('buf curl', () => {
     const error: unknown = await call.catch((failure: unknown) => failure);
     expect(error).toHaveProperty(
       'stderr',
-      expect.stringContaining('there is no topic nope. Not applied. Create the topic'),
+      expect.stringContaining('there is no topic nope. Not applied. Check the topic name'),
     );
     expect(error).toHaveProperty(
       'stderr',

@@ -63,7 +63,7 @@ class InForceFromAppend extends Patched {
     const value = function (this: Memberships) {
       return this.newest;
     };
-    return whilePatched(Memberships.prototype, 'inForce', { value }, act);
+    return whilePatched(Memberships.prototype, 'active', { value }, act);
   }
 }
 
