@@ -124,8 +124,8 @@ const OPERATIONS = {
 };
 
 /**
- * Read-only operations on in-memory metadata and health. They are served as long as the listener is open, even
- * after a failure.
+ * Read-only operations on in-memory metadata and health. They are served as long as the listener is open, even if
+ * the broker has failed.
  */
 const DESCRIPTIONS = {
   metadata,
@@ -161,7 +161,8 @@ export type Service = Bound<typeof OPERATIONS> & Bound<typeof DESCRIPTIONS>;
 /**
  * Creates the service for one listener.
  *
- * @param scope The network that the callers connect from, which selects the broker addresses advertised to them.
+ * @param scope The network that the callers connect from. It determines which advertised broker addresses they
+ * receive.
  */
 export function createService(
   broker: Broker,
@@ -220,7 +221,7 @@ function bind<O extends Readonly<Record<string, Operation>>>(
   return Object.fromEntries(bound) as Bound<O>;
 }
 
-/** Runs `authorize` again after each user change, and calls `end` with the first error that it throws. */
+/** Reauthorizes a caller whenever the users change. Calls `end` with the first error that `authorize` throws. */
 function watchAuthorization(
   { callers }: ClientState,
   authorize: () => void,

@@ -31,42 +31,47 @@ export interface DataDirectoryOptions {
   readonly brokerId: BrokerId;
   readonly clusterName: string;
   /**
-   * Initial voters of the metadata group, used only for a new directory. Empty if the broker joins an existing
-   * cluster.
+   * Initial voters of the metadata group. Used only when a new data directory is initialized. Empty if the broker
+   * joins an existing cluster.
    */
   readonly bootstrapVoters: readonly BrokerId[];
   /**
-   * UUID generator, such as `crypto.randomUUID` or a seeded one. Called once when a new directory is initialized.
+   * UUID generator, such as `crypto.randomUUID` or a seeded generator. Called once when a new data directory is
+   * initialized.
    */
   readonly newUuid: () => string;
   /** Highest feature level that this broker supports. Defaults to the feature level of this release. */
   readonly featureLevel?: number | undefined;
   /** Acquires the directory lock. This is `lockDirectory`, or the simulator's equivalent. */
   readonly lock: (directory: string) => Promise<DirectoryLock>;
-  /** Whether a missing journal is accepted. Set this to open the directory for `reinitialize`. */
+  /**
+   * Whether the directory can be opened even if its journal is missing. Set this option before calling
+   * `reinitialize`.
+   */
   readonly mayLackJournal?: boolean;
 }
 
 export interface DataDirectory {
   /**
-   * UUID that identifies the directory's contents. A broker with a new incarnation has lost its Raft votes (B12).
+   * UUID assigned when the data directory is initialized. A new incarnation means that the broker has lost its
+   * persisted Raft votes (B12).
    */
   readonly incarnation: string;
   /**
-   * Initial voters of this broker's metadata group (group 0). They are fixed at the first start and ignore later
-   * configuration, because a different voter set could elect a second leader (I12).
+   * Initial voters of the metadata group (Raft group 0). The list is persisted at the first startup, and later
+   * configuration changes are ignored. A different voter set could elect a second leader (I12).
    */
   readonly bootstrapVoters: readonly BrokerId[];
   /** Directory to pass to `Journal.open`. */
   readonly journalDirectory: string;
   /**
-   * Durably records that the directory may contain formats of feature level `level`, so that older releases reject
-   * it with a clear error. Does nothing if that level is already recorded.
+   * Persists that the data directory may contain formats from feature level `level`. Older releases then refuse to
+   * open the directory and report a clear error. Does nothing if the level is already persisted.
    */
   raiseFormat(level: number): Promise<void>;
   /**
-   * Deletes all data and reinitializes the directory with a new incarnation, for a broker that rejoins its cluster.
-   * The cluster must already have removed the old replicas. Release and reopen the directory afterwards.
+   * Deletes all data and assigns a new incarnation, so that the broker can rejoin its cluster. The cluster must
+   * already have removed this broker's old replicas. Release and reopen the directory afterwards.
    */
   reinitialize(incarnation: string): Promise<void>;
   /** Releases the directory lock. Close the journal first. */
@@ -75,7 +80,7 @@ export interface DataDirectory {
 
 /** The contents of broker.json. */
 interface Identity {
-  /** Highest feature level whose formats the directory may contain. */
+  /** Format version of the data directory. The directory may contain formats up to this feature level. */
   readonly formatVersion: number;
   readonly brokerId: string;
   readonly clusterName: string;
@@ -87,14 +92,14 @@ interface Identity {
 }
 
 /**
- * Opens the data directory, and initializes it if it is missing or empty. An existing directory is not modified.
- * `Journal.open` modifies it only after validating its contents.
+ * Opens the data directory, and initializes it if it is missing or empty. This function does not modify an existing
+ * directory. `Journal.open` validates the contents before making any changes.
  *
  * @throws DATA_DIRECTORY_UNUSABLE, with the path and errno, if the directory cannot be created or written. Also
  * thrown if broker.json has an unsupported version.
  * @throws DATA_DIRECTORY_IN_USE if a running broker holds the lock.
  * @throws DATA_DIRECTORY_MISMATCH if the directory belongs to another broker or cluster.
- * @throws STORAGE_CORRUPT if the directory has been used but broker.json or the journal is missing or corrupt.
+ * @throws STORAGE_CORRUPT if a previously used directory has a missing or corrupt broker.json or journal.
  */
 export async function openDataDirectory(options: DataDirectoryOptions): Promise<DataDirectory> {
   const { fileSystem, directory } = options;
@@ -161,7 +166,7 @@ async function createJournal(fileSystem: FileSystem, directory: string, incarnat
 }
 
 /**
- * Deletes the journal and all segments, and creates an empty journal. If interrupted, it resumes at the next
+ * Deletes the journal and all segments, and creates an empty journal. An interrupted wipe resumes at the next
  * startup.
  */
 async function wipeDirectory(
@@ -176,7 +181,7 @@ async function wipeDirectory(
     await removeFiles(fileSystem, `${segments}/${group}`);
     await attempt('rmdir', segments, () => fileSystem.removeDirectory(`${segments}/${group}`));
   }
-  // Creating the journal file fsyncs the journal directory, which also makes the deletions in it durable.
+  // Creating the journal file fsyncs the journal directory. That fsync also makes the file deletions durable.
   await createJournal(fileSystem, journal, identity.incarnation);
   await accessDirectory(directory, () => writeIdentity(fileSystem, path, identity));
 }

@@ -37,13 +37,16 @@ const EPHEMERAL_ADDRESSES: Addresses = {
 };
 
 export interface EmbeddedClusterOptions {
-  /** Broker IDs. The first broker leads the first partition of the first topic. */
+  /** Broker IDs. The first broker is the preferred leader of partition 0 of the first topic created. */
   readonly brokers: readonly string[];
-  /** Data directory, which is retained after `close`. Defaults to a temporary directory that `close` deletes. */
+  /**
+   * Data directory. A directory given here is not deleted by `close`. Defaults to a temporary directory that
+   * `close` deletes.
+   */
   readonly data?: string;
-  /** Leader balancing settings. Defaults to those of `bellwether serve`. */
+  /** Leader balancing settings. The defaults are the same as for `bellwether serve`. */
   readonly leaderBalance?: LeaderBalanceConfig;
-  /** Interval between retention checks in milliseconds. Defaults to that of `bellwether serve`. */
+  /** Interval between retention checks in milliseconds. The default is the same as for `bellwether serve`. */
   readonly retentionCheckMs?: number;
   /** Whether to enable TLS, with generated certificates for the brokers and one user. Defaults to false. */
   readonly tls?: boolean;
@@ -54,9 +57,12 @@ export interface EmbeddedClusterOptions {
    * Defaults to false.
    */
   readonly allowPlaintext?: boolean;
-  /** Default partition count for new topics. Defaults to that of `bellwether serve`. */
+  /** Default partition count for new topics. The default is the same as for `bellwether serve`. */
   readonly defaultPartitions?: number;
-  /** Access mode of the web console. Setting it enables the HTTP listener, which is disabled by default. */
+  /**
+   * Access mode of the web console. Setting this option enables the HTTP listener. By default, the listener is
+   * disabled.
+   */
   readonly console?: 'read' | 'manage';
   readonly log?: (level: LogLevel, message: string, facts?: Readonly<Record<string, unknown>>) => void;
 }
@@ -95,7 +101,7 @@ export interface EmbeddedCluster {
 /**
  * Starts the cluster, and resolves when every broker is registered in the cluster metadata.
  *
- * @throws BellwetherError if a broker fails to start. The other brokers are then stopped and the temporary
+ * @throws BellwetherError if a broker fails to start. In that case, the other brokers are stopped and the temporary
  * directory is deleted.
  */
 export async function startEmbeddedCluster(options: EmbeddedClusterOptions): Promise<EmbeddedCluster> {
@@ -149,8 +155,8 @@ export async function startEmbeddedCluster(options: EmbeddedClusterOptions): Pro
 }
 
 /**
- * Starts one broker of a cluster whose other brokers run in other processes, using the given addresses and its
- * existing data directory. Resolves when the broker has joined the cluster.
+ * Starts a single broker in this process, with the given addresses and an existing data directory. The other
+ * brokers of the cluster run in other processes. Resolves when the broker has joined the cluster.
  *
  * @throws BellwetherError if the broker fails to start.
  */
@@ -178,7 +184,10 @@ function certificatesIn(data: string): string {
   return join(data, 'certs');
 }
 
-/** Creates a promise that `fail` rejects when a broker cannot start. It never causes an unhandled rejection. */
+/**
+ * Creates a `failed` promise, and a `fail` function that rejects the promise when a broker cannot start. The
+ * promise never causes an unhandled rejection.
+ */
 function failure(): { readonly failed: Promise<never>; readonly fail: (error: BellwetherError) => void } {
   let fail: (error: BellwetherError) => void = () => undefined;
   const failed = new Promise<never>((_, reject) => {

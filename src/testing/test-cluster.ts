@@ -29,13 +29,13 @@ export interface TestCluster extends AsyncDisposable {
   /** Kafka listener address of every broker, as HOST:PORT, for Kafka clients such as kafkajs. */
   readonly kafkaBrokers: readonly string[];
   /**
-   * CA and client certificate of the user "admin", for the `tls` option of `connect`. `client` applies them
-   * automatically. Undefined if TLS is disabled.
+   * CA and client certificate of the user "admin", for the `tls` option of `connect`. The `client` method uses
+   * these options automatically. Undefined if TLS is disabled.
    */
   readonly tls: TlsOptions | undefined;
   /** IDs of the running brokers, in order. */
   readonly brokers: readonly string[];
-  /** Creates a client for this cluster. `stop` closes it. */
+  /** Creates a client for this cluster. The client is closed when the cluster stops. */
   client(options?: Omit<ConnectOptions, 'brokers'>): Promise<BellwetherClient>;
   /**
    * Stops a broker immediately, without transferring leadership. Committed records remain available on the other
@@ -44,10 +44,10 @@ export interface TestCluster extends AsyncDisposable {
   kill(broker: string): Promise<void>;
   /**
    * Restarts a killed broker with the same addresses and data directory. Resolves when the broker has rejoined the
-   * cluster. It then catches up, and initially leads no partitions.
+   * cluster. The broker starts as a follower of all its partitions and catches up with the leaders.
    *
-   * @throws BellwetherError INVALID_REQUEST if the broker is running, or if one of its links is cut. Call `heal` to
-   * restore links.
+   * @throws BellwetherError INVALID_REQUEST if the broker is running, or if its link to a peer is cut. Call `heal`
+   * to restore links.
    */
   restart(broker: string): Promise<void>;
   /**
@@ -57,13 +57,13 @@ export interface TestCluster extends AsyncDisposable {
   killLeader(topic: string, partition: number): Promise<string>;
   /**
    * Simulates a network partition between a broker and all of its peers. Clients can still reach the broker, but it
-   * steps down as leader and rejects writes. This is the closest equivalent to SIGSTOP, which cannot be applied to
-   * an in-process broker.
+   * steps down as leader and rejects writes. Use this method instead of SIGSTOP, which cannot pause an in-process
+   * broker.
    */
   isolate(broker: string): void;
-  /** Cuts the link between two brokers in both directions. */
+  /** Simulates a network partition between two brokers by cutting their link in both directions. */
   cut(one: string, other: string): void;
-  /** Restores all links that `isolate` or `cut` has cut. */
+  /** Ends all simulated network partitions created by `isolate` or `cut`. */
   heal(): void;
   /**
    * Closes the clients, stops the brokers and deletes their data. This method is idempotent, and `await using`
@@ -188,7 +188,7 @@ class Links {
 
 function brokerOf(cluster: EmbeddedCluster, name: string): EmbeddedBroker {
   const broker = cluster.brokers.find(({ id }) => id === name);
-  invariant(broker !== undefined, 'the broker belongs to the cluster', { name });
+  invariant(broker !== undefined, 'the broker must belong to the cluster', { name });
   return broker;
 }
 

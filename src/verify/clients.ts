@@ -1,4 +1,4 @@
-/** Reader and writer adapters through which the verify workload calls the SDK. */
+/** Adapters that give the verify workload a reader and writer interface to the SDK. */
 import type { BellwetherClient, PartitionRef } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 
@@ -28,7 +28,7 @@ export interface Reader {
   end(ref: PartitionRef, timeoutMs: number): Promise<number>;
 }
 
-/** Outcome of a consecutive range of the values passed to `Writer.append`. */
+/** Outcome of `Writer.append` for a range of consecutive values. */
 export interface AppendResult {
   readonly count: number;
   /** Offset of the first value in the range. Undefined if the values were not acknowledged. */
@@ -45,15 +45,15 @@ export interface Writer {
    */
   append(ref: PartitionRef, values: readonly Uint8Array[]): Promise<readonly AppendResult[]>;
   /**
-   * Maximum number of concurrent `append` calls per process. A writer that allows more than one must append the
-   * values in call order.
+   * Maximum number of concurrent `append` calls per workload process. If the limit is above 1, the writer must
+   * append the values in call order.
    */
   readonly inFlightMax: number;
 }
 
 /**
- * Number of concurrent calls for the idempotent producer, chosen so that several batches are in flight during a
- * failover.
+ * Maximum number of concurrent `append` calls for the idempotent producer. The value is high enough to keep several
+ * batches in flight during a failover.
  */
 const PRODUCER_IN_FLIGHT_MAX = 4;
 

@@ -29,7 +29,7 @@ export class Column {
     return this.#blocks[Math.floor(index / BLOCK_LENGTH)]?.[index % BLOCK_LENGTH] ?? Number.NaN;
   }
 
-  /** Replaces the last number. */
+  /** Overwrites the last element. */
   setLast(value: number): void {
     const index = this.#length - 1;
     const block = this.#blocks[Math.floor(index / BLOCK_LENGTH)];

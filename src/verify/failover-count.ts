@@ -19,7 +19,7 @@ export function countFailovers(client: BellwetherClient, topic: string): Failove
       signal: stop.signal,
       timeoutMs: WATCH_TIMEOUT_MS,
     })) {
-      // Skip duplicates. The watch resends a change after the new leader's first write.
+      // Skip duplicate events. The leadership watch sends a leader change again after the new leader's first write.
       if (sequence <= lastSequence) continue;
       lastSequence = sequence;
       if (previousLeader !== undefined && previousLeader !== leader) count += 1;
@@ -38,5 +38,5 @@ export function countFailovers(client: BellwetherClient, topic: string): Failove
   };
 }
 
-/** Maximum time for which the leadership watch retries while no broker is reachable. */
+/** Retry timeout of the leadership watch when no broker is reachable. */
 const WATCH_TIMEOUT_MS = 60_000;

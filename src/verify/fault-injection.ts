@@ -23,7 +23,10 @@ export interface FaultTarget {
 const DURATION_FRACTION_MIN = 0.1;
 const DURATION_FRACTION_MAX = 0.7;
 
-/** Maximum time to wait for the cluster to recover. After this time, the next fault is injected anyway. */
+/**
+ * Maximum time to wait for the cluster to recover from a fault. After this timeout, the next fault is injected
+ * anyway.
+ */
 const RECOVERY_TIMEOUT_MS = 10_000;
 
 export interface InjectionOptions {
@@ -31,14 +34,14 @@ export interface InjectionOptions {
   readonly faults: readonly Fault[];
   /** Interval between the starts of consecutive faults. A slow recovery delays the next fault. */
   readonly everyMs: number;
-  /** Called with each fault when it starts, and with undefined when it is healed. */
+  /** Called with the fault when a fault starts. Called with undefined when the fault is healed. */
   readonly onFault: (now: { readonly fault: Fault; readonly broker: string } | undefined) => void;
   readonly signal: AbortSignal;
 }
 
 /**
- * Injects the fault types in round-robin order, each into a random broker, until `signal` aborts. Heals any active
- * fault before returning.
+ * Injects faults until `signal` aborts. Fault types are chosen in round-robin order, and each fault targets a
+ * random broker. Heals any active fault before returning.
  */
 export async function injectFaults({
   cluster,

@@ -7,5 +7,5 @@
 /** Maximum number of records in one run. */
 export const RECORDS_MAX = 3_000_000;
 
-/** Maximum number of records per partition, which keeps the process below 512 MiB of memory. */
+/** Maximum number of records per partition. This limit keeps the memory usage of the process below 512 MiB. */
 export const RECORDS_PER_PARTITION_MAX = 300_000;

@@ -1,13 +1,14 @@
 /**
- * Measures write unavailability: the time for which writes to a partition were attempted but none was acknowledged.
+ * Measures write outages. An outage is a period when writes to a partition are attempted but no write is
+ * acknowledged.
  */
 
 /** Tracks the longest write outage of one partition. All times must come from the same clock. */
 export class OutageTracker {
   #inFlight = 0;
   /**
-   * Start time of the current wait for an acknowledgement. Undefined if no write is pending or has failed since the
-   * last success.
+   * Start time of the current outage. Undefined if no write is in flight and no write has failed since the last
+   * acknowledgement.
    */
   #sinceMs: number | undefined;
   #longestMs = 0;
@@ -27,7 +28,7 @@ export class OutageTracker {
     this.#sinceMs = this.#inFlight > 0 ? nowMs : undefined;
   }
 
-  /** Returns the duration of the longest outage so far, including an ongoing one. */
+  /** Returns the duration of the longest outage so far, including the current outage. */
   longestMs(nowMs: number): number {
     return Math.max(this.#longestMs, this.#sinceMs === undefined ? 0 : nowMs - this.#sinceMs);
   }

@@ -1,9 +1,9 @@
 /**
- * Stores the operation history of one partition in a columnar format, with one row per produced batch and one per
- * poll.
+ * Stores the operation history of one partition in a columnar format, with one row per produced batch and one row
+ * per poll.
  *
- * Poll results are run-length encoded. A run is a sequence of records whose offsets and values both increase by
- * one, as in a batch, so rereading records needs little additional memory.
+ * Poll results are run-length encoded, so rereading records needs little additional memory. A run is a sequence of
+ * records with consecutive offsets and consecutive values, such as the records of one batch.
  */
 import type { Operation, Poll, ReadRecord, Send, SendOutcome } from '../history/types.js';
 import { Column } from './column.js';

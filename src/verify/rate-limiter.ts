@@ -1,13 +1,16 @@
 /** Rate limiter that spreads a writer's records evenly over time. */
 
-/** Maximum schedule delay that a writer may catch up on. This limits the burst after an outage. */
+/**
+ * Maximum time that a writer may fall behind its schedule and still catch up. This limits the burst of writes after
+ * an outage.
+ */
 const CATCH_UP_MS_MAX = 500;
 
 export class RateLimiter {
   readonly #msPerRecord: number;
   #dueMs: number;
 
-  /** @param firstMs - Time at which the first records may be sent. All times must come from the same clock. */
+  /** @param firstMs - Earliest send time of the first records. All times must come from the same clock. */
   constructor(recordsPerSecond: number, firstMs: number) {
     this.#msPerRecord = 1000 / recordsPerSecond;
     this.#dueMs = firstMs;

@@ -15,7 +15,7 @@ const CALL_TIMEOUT_MS = 3_000;
 const RETRY_BACKOFF_MS = 100;
 const RECORDS_PER_READ = 2_000;
 
-/** Maximum time to keep reading a partition without making progress. */
+/** Stall timeout. Reading a partition is abandoned after this much time without progress. */
 const STALL_MAX_MS = 20_000;
 
 /**
@@ -72,7 +72,7 @@ async function readUpTo(
   return true;
 }
 
-/** Retries a call until it succeeds. Returns undefined after `STALL_MAX_MS`. */
+/** Retries a call until it succeeds. Returns undefined if the call has not succeeded within `STALL_MAX_MS`. */
 async function withRetries<T>(call: () => Promise<T>): Promise<T | undefined> {
   const deadlineMs = performance.now() + STALL_MAX_MS;
   for (;;) {

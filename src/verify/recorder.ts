@@ -55,8 +55,8 @@ export class Recorder {
    * Appends `count` new values through `writer` and records the outcome. A value is never reused, even if the write
    * fails.
    *
-   * @param previousSend - The previous send of the same process. It is recorded first, so that the history preserves the
-   * order of each process's calls.
+   * @param previousSend - The previous send of the same workload process. That send is recorded first, so that the
+   * history lists each process's calls in order.
    */
   async send(
     process: number,

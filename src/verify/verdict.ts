@@ -1,5 +1,6 @@
 /**
- * Builds the result of a verify run from the history checker's reports for all partitions and the run's statistics.
+ * Builds the result of a verify run. The result combines the run's statistics with the history checker's report for
+ * each partition.
  */
 import {
   ANOMALIES_PER_KIND_MAX,
@@ -16,7 +17,7 @@ export interface RunInfo {
   readonly topic: string;
   /** Duration of the write phase, in seconds. */
   readonly drivenS: number;
-  /** Whether the write phase was stopped before its configured duration. */
+  /** Whether the write phase was stopped before its configured duration elapsed. */
   readonly endedEarly: boolean;
   /** Number of injected faults of each type. Empty if fault injection is disabled. */
   readonly faults: Readonly<Partial<Record<Fault, number>>>;
@@ -33,14 +34,17 @@ export interface RunInfo {
 /** Write availability of one partition. */
 export interface PartitionVerdict {
   readonly partition: number;
-  /** Longest time for which writes were attempted but none was acknowledged. */
+  /** Duration of the longest write outage. During an outage, writes are attempted but no write is acknowledged. */
   readonly longestUnavailableMs: number;
 }
 
 export interface Verdict extends RunInfo {
   /** Whether the run passed: no anomalies were found and `unreadable` is empty. */
   readonly ok: boolean;
-  /** Number of records whose write was acknowledged. `unknown` and `refused` count the other two outcomes. */
+  /**
+   * Number of acknowledged records. `unknown` counts records with an unknown outcome, and `refused` counts rejected
+   * records.
+   */
   readonly acknowledged: number;
   readonly unknown: number;
   readonly refused: number;
@@ -49,7 +53,10 @@ export interface Verdict extends RunInfo {
   /** Number of acknowledged records that were never read. */
   readonly missing: number;
   readonly counts: AnomalyCounts;
-  /** Anomalies, most severe kind first, with at most `ANOMALIES_PER_KIND_MAX` of each kind. */
+  /**
+   * Anomalies, sorted with the most severe kind first. At most `ANOMALIES_PER_KIND_MAX` anomalies of each kind are
+   * included.
+   */
   readonly anomalies: readonly Anomaly[];
   readonly partitions: readonly PartitionVerdict[];
   /** Memory used by the history, in bytes. */

@@ -204,7 +204,7 @@ async function readBack(
   let replicasRead = 0;
   for (const [number, { id, address, alive }] of known.entries()) {
     if (!alive) continue;
-    // Use a client that knows only this broker and never looks up the leader, so that all reads go to this replica.
+    // Connect a client to this broker only. The client never looks up the leader, so all reads go to this replica.
     const replica = reader(await open([address]));
     for (const [ref, end] of ends) {
       if (assignments[ref.partition]?.replicas.includes(id) !== true) continue;
@@ -216,7 +216,7 @@ async function readBack(
   return { replicasRead, unreadable, brokersDown };
 }
 
-/** Rotates the bootstrap list, so that the follower readers connect to different brokers first. */
+/** Rotates the bootstrap list, so that the follower readers are spread across the brokers. */
 function rotated(brokers: readonly string[], by: number): readonly string[] {
   const at = by % brokers.length;
   return [...brokers.slice(at), ...brokers.slice(0, at)];

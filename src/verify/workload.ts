@@ -25,14 +25,17 @@ const RECORDS_BACK_MAX = 2_000;
 
 export interface WorkloadOptions {
   readonly recorder: Recorder;
-  /** Writers. Each one writes to every partition, so that their batches interleave on the leader. */
+  /**
+   * The writers. Each writer produces to every partition, so that batches from different writers interleave on the
+   * leader.
+   */
   readonly writers: readonly Writer[];
   readonly readers: Reader;
   /** Readers that may fetch from followers, one per partition. */
   readonly followerReaders: readonly Reader[];
   /** Target rate in records per second, over all partitions. */
   readonly rate: number;
-  /** Total number of records after which the writers stop. */
+  /** Maximum total number of records to write. The writers stop at this limit. */
   readonly recordsMax: number;
 }
 
@@ -47,7 +50,7 @@ export class Workload {
   constructor(options: WorkloadOptions) {
     this.#options = options;
     this.failed.catch(() => undefined);
-    // Disable the listener limit, because every sleeping loop adds an abort listener.
+    // Disable the max listeners warning, because every sleeping reader and writer adds an abort listener.
     setMaxListeners(0, this.#stop.signal);
     for (const { ref } of options.recorder.partitions) {
       options.writers.forEach((writer, i) => {

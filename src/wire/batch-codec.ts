@@ -1,8 +1,8 @@
 /**
- * Optimized encoder for responses that contain record batches. It copies each batch once, whereas ts-proto copies
- * it three times: into a growing buffer, out of that buffer and into a Buffer.
+ * Optimized encoder for responses that contain record batches. This encoder copies each batch once. ts-proto makes
+ * three copies: into a growing buffer, out of that buffer and into a Buffer.
  *
- * A property test verifies that the output is identical to that of ts-proto.
+ * A property test verifies that both encoders produce identical output.
  */
 
 import { ConsumeResponse, FetchResponse } from '../../gen/bellwether/v1/log_service.js';
@@ -17,7 +17,7 @@ import {
   writeVarint,
 } from './protobuf.js';
 
-/** A Consume or Fetch response. Both use the same field numbers (log_service.proto). */
+/** A Consume or Fetch response. The two message types use the same field numbers (log_service.proto). */
 type BatchResponse = ConsumeResponse | FetchResponse;
 
 /** Protobuf field tags, computed as `field number << 3 | wire type`. */

@@ -37,7 +37,7 @@ export function clientChannelOptions(): ChannelOptions {
     'grpc.initial_reconnect_backoff_ms': 100, // The grpc-js default is 1,000 ms.
     'grpc.max_reconnect_backoff_ms': 2000, // The grpc-js default is 120,000 ms.
     'grpc.keepalive_time_ms': 10_000, // Interval between keepalive pings.
-    'grpc.keepalive_timeout_ms': 5000, // The connection is closed if a ping is not acknowledged in this time.
+    'grpc.keepalive_timeout_ms': 5000, // Keepalive timeout for each ping.
     'grpc.keepalive_permit_without_calls': 1,
   };
 }
@@ -49,7 +49,7 @@ export function peerChannelOptions(): ChannelOptions {
     'grpc.max_receive_message_length': PEER_MESSAGE_BYTES_MAX,
     'grpc.initial_reconnect_backoff_ms': 20, // Reconnect quickly to a restarted broker.
     'grpc.max_reconnect_backoff_ms': 500,
-    'grpc.keepalive_time_ms': 1000, // Closes dead connections. Heartbeats detect the failure sooner.
+    'grpc.keepalive_time_ms': 1000, // Keepalive closes dead connections. Heartbeats detect failures sooner.
     'grpc.keepalive_timeout_ms': 2000,
     'grpc.keepalive_permit_without_calls': 1,
     'grpc.client_idle_timeout_ms': 2_147_483_647, // Maximum timer value, so idle peers stay connected.
@@ -59,16 +59,17 @@ export function peerChannelOptions(): ChannelOptions {
 /**
  * Returns the options for a broker's gRPC server.
  *
- * The receive window is set in rpc/receive-window.ts instead, because grpc-js ignores that option on servers.
+ * The HTTP/2 receive window is set in rpc/receive-window.ts, because grpc-js ignores the flow control window option
+ * on servers.
  */
 export function serverOptions(listener: 'client' | 'peer' = 'client'): ServerOptions {
   return {
     'grpc.max_receive_message_length':
       listener === 'client' ? CLIENT_MESSAGE_BYTES_MAX : PEER_MESSAGE_BYTES_MAX,
-    'grpc.max_concurrent_streams': 10_000, // Limit per connection. Node has no limit by default.
+    'grpc.max_concurrent_streams': 10_000, // Maximum streams per connection. Node has no default limit.
     'grpc.keepalive_time_ms': 10_000, // Interval between keepalive pings.
     'grpc.keepalive_timeout_ms': 5000,
-    // Leave channelz enabled. Without it, grpc-js 1.14 does not track its sessions, and forceShutdown() leaves
-    // every connection open (server.ts, _channelzSessionHandler).
+    // Leave channelz enabled. Without channelz, grpc-js 1.14 does not track HTTP/2 sessions, and forceShutdown()
+    // leaves every connection open (server.ts, _channelzSessionHandler).
   };
 }

@@ -15,16 +15,21 @@ export const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Limits for one decompression. */
 export interface DecompressionLimits {
-  /** Maximum output size in bytes. Exceeding it causes an error that `isTooLarge` recognizes. */
+  /**
+   * Maximum output size in bytes. Decompression fails if the output is larger. Use `isTooLarge` to detect that
+   * error.
+   */
   readonly maxOutputLength: number;
-  /** Number of output bytes produced per step, either on the thread pool or on the event loop. */
+  /**
+   * Number of output bytes to produce per decompression step. A step runs on the thread pool or on the event loop.
+   */
   readonly chunkSize?: number;
 }
 
 export interface Codec {
   /**
-   * Compresses bytes, or is undefined if this Node version cannot compress with the codec. Like `decompress`, it
-   * does not block the event loop: asynchronous methods run on the thread pool or in short steps.
+   * Compresses bytes. Undefined if this Node version cannot compress with the codec. Like `decompress`, this method
+   * runs on the thread pool or in short steps, so it does not block the event loop.
    */
   readonly compress?: (bytes: Uint8Array) => Promise<Buffer>;
   decompress(bytes: Uint8Array, bounds: DecompressionLimits): Promise<Buffer>;

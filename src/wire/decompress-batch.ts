@@ -1,12 +1,12 @@
-/** Decompresses record batches for clients that may not support their compression codec. */
+/** Decompresses record batches for clients that may not support the batch's compression codec. */
 
 import { BATCH_ATTRIBUTE, BATCH_FIELD, BATCH_HEADER_BYTES, viewOf } from '../records/batch-header.js';
 import { withRecords } from '../records/batch-rewrite.js';
 import { CODEC, type Codec, codecOf, DECOMPRESSED_BYTES_MAX } from './codecs.js';
 
 /**
- * Weakly referenced cache of the last decompressed batch. A client that reads a large batch in several fetches
- * requests the same batch again immediately.
+ * Caches the most recently decompressed batch in a WeakRef. A client may need several consecutive fetches to read
+ * one large batch, and the cache avoids decompressing the batch each time.
  */
 let last: WeakRef<{ readonly compressed: Uint8Array; readonly decompressed: Uint8Array }> | undefined;
 
@@ -28,8 +28,8 @@ function decompress(batch: Uint8Array, codec: Codec): Uint8Array {
 }
 
 /**
- * Decompresses snappy and LZ4 batches, which only Kafka clients produce, for clients that support only the codecs
- * of the first release (gzip and zstd). Returns other batches unchanged.
+ * Decompresses snappy and LZ4 batches, and returns other batches unchanged. Only Kafka clients produce snappy and
+ * LZ4 batches. Use this function for clients that support only gzip and zstd, the codecs of the first release.
  */
 export function readableBatch(batch: Uint8Array): Uint8Array {
   const compression = compressionOf(batch);

@@ -1,5 +1,5 @@
 /**
- * Header that identifies the user on whose behalf a broker calls another broker. It is honored only on TLS
- * connections between brokers.
+ * Header that identifies the original user when a broker forwards a request to another broker. The header is
+ * honored only on inter-broker TLS connections.
  */
 export const ON_BEHALF_OF = 'bellwether-on-behalf-of';

@@ -1,7 +1,8 @@
 /**
- * Optimized codecs for ProduceStream messages, of which there can be one request and one response per record. The
- * encoder writes directly into a Buffer, and the decoders avoid BigInt (proto-reader.ts). Error responses and
- * requests with unknown fields fall back to ts-proto. The client's request encoder is in client/producer/produce-codec.ts.
+ * Optimized codecs for ProduceStream messages. These codecs are on the hot path, because each record can have its
+ * own request and response. The encoder writes directly into a Buffer, and the decoders avoid BigInt
+ * (proto-reader.ts). ts-proto handles error responses, and also requests that have unknown fields. The client's
+ * request encoder is in client/producer/produce-codec.ts.
  *
  * Property tests verify that encoding and decoding match ts-proto.
  */

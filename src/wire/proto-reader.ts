@@ -1,10 +1,10 @@
 /**
- * A minimal protobuf reader for the optimized decoders on hot paths. It avoids ts-proto's conversion of every
- * 64-bit number to a BigInt and a string.
+ * A minimal protobuf reader for the optimized decoders on hot paths. It is faster than ts-proto, which converts
+ * every 64-bit number to a BigInt and a string.
  *
- * The reader supports only the common cases. For negative or very large numbers, unknown fields and truncated
- * input, it sets `needsFallback`. The caller then passes the message to the generated decoder, which decodes or
- * rejects it, so the two decoders always agree.
+ * The reader supports only the common cases. It sets `needsFallback` if it finds a negative or very large number,
+ * an unknown field or truncated input. The caller must then pass the message to the generated ts-proto decoder.
+ * This fallback ensures that both decoders always produce the same result.
  */
 
 import { INT32_MAX, TOPIC_NAME_CHARACTERS_MAX } from '../base/limits.js';
@@ -61,8 +61,8 @@ export class ProtoReader {
   }
 
   /**
-   * Reads the length prefix of a length-delimited field and returns the field's end position, which must not exceed
-   * `end`.
+   * Reads the length prefix of a length-delimited field and returns the field's end position. The field must not
+   * extend beyond `end`.
    */
   readFieldEnd(end: number): number {
     const length = this.number();
@@ -70,7 +70,7 @@ export class ProtoReader {
     return this.#at + length;
   }
 
-  /** Checks that the last field of a message ended exactly at `end`, and requests a fallback otherwise. */
+  /** Checks that the last field of a message ended exactly at `end`. If not, sets `needsFallback`. */
   close(end: number): void {
     if (this.#at !== end) this.requestFallback();
   }

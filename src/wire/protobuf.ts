@@ -3,8 +3,8 @@
 import { invariant } from '../base/invariant.js';
 
 /**
- * Returns the encoded size of an unsigned varint up to 2^53 - 1. Unlike Kafka record varints, it is not
- * zigzag-encoded.
+ * Returns the encoded size of an unsigned varint up to 2^53 - 1. Unlike the varints in Kafka records, these varints
+ * are not zigzag-encoded.
  */
 export function varintSize(value: number): number {
   let size = 1;

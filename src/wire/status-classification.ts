@@ -1,12 +1,12 @@
 /**
  * Classifies gRPC statuses that have no Bellwether error details. grpc-js generates such statuses for connection
- * failures and expired deadlines, and proxies can also return them.
+ * failures and expired deadlines. Proxies can also return such statuses.
  */
 import type { Metadata } from '@grpc/grpc-js';
 import { BellwetherError, type Reason } from '../errors/bellwether-error.js';
 import { GRPC_CODE } from '../errors/error-table.js';
 
-/** A status as grpc-js 1.14 reports it to a caller. */
+/** The status of a call, as reported by a grpc-js 1.14 client. */
 export interface PlainStatus {
   readonly code: number;
   readonly details: string;
@@ -14,9 +14,10 @@ export interface PlainStatus {
 }
 
 /**
- * Prefixes of the status details that grpc-js 1.14 reports for a call that was never sent: no subchannel was ready
- * (load-balancer-pick-first.ts), name resolution failed (resolver-dns.ts), or the channel was closed
- * (internal-channel.ts).
+ * Prefixes of the status details that grpc-js 1.14 reports for a call that was never sent. The causes are:
+ * - No subchannel was ready (load-balancer-pick-first.ts).
+ * - Name resolution failed (resolver-dns.ts).
+ * - The channel was closed (internal-channel.ts).
  */
 const NEVER_SENT = [
   'No connection established',
@@ -25,9 +26,9 @@ const NEVER_SENT = [
 ] as const;
 
 /**
- * Status details that grpc-js reports for REFUSED_STREAM (subchannel-call.ts). The broker accepts no more requests
- * on the connection because it is shutting down or has too many streams. HTTP/2 guarantees that the request was not
- * processed (RFC 9113, sections 6.8 and 8.7).
+ * Status details that grpc-js reports for REFUSED_STREAM (subchannel-call.ts). A broker refuses a stream if it is
+ * shutting down or the connection has too many streams. HTTP/2 guarantees that the request was not processed (RFC
+ * 9113, sections 6.8 and 8.7).
  */
 const STREAM_REFUSED = 'Stream refused by server';
 
@@ -38,7 +39,7 @@ const NOT_SERIALIZED = 'Request message serialization failure';
 
 /**
  * Status details that grpc-js reports if a connection has run out of stream IDs. HTTP/2 allows 2^30 client streams
- * per connection (RFC 9113, section 5.1.1), and grpc-js keeps using the connection after that.
+ * per connection (RFC 9113, section 5.1.1). grpc-js does not reconnect when the IDs are exhausted.
  */
 const NO_STREAM_LEFT =
   'Received RST_STREAM with code 2 triggered by internal client error: No stream ID is available';
@@ -47,8 +48,8 @@ const NO_STREAM_LEFT =
 const MESSAGE_TOO_LARGE = 'Received message larger than max';
 
 /**
- * Converts a gRPC status without Bellwether error details to a `BellwetherError`. The outcome is NOT_APPLIED only
- * if the request definitely was not processed, and UNKNOWN otherwise.
+ * Converts a gRPC status that has no Bellwether error details to a `BellwetherError`. The outcome is NOT_APPLIED if
+ * the status proves that the request was not processed. Otherwise the outcome is UNKNOWN.
  */
 export function classifyStatus(status: PlainStatus): BellwetherError {
   // Remove the empty resolver note that grpc-js appends to connection errors.
@@ -73,12 +74,12 @@ const UNKNOWN_CA =
   /self.signed certificate|unable to verify the first certificate|unable to get local issuer/;
 
 /**
- * Adds a hint to the error message for two common mistakes: using the wrong CA, and connecting to a server that is
- * not a client listener.
+ * Adds a troubleshooting hint to a connection error message. Hints cover two common mistakes: using the wrong CA,
+ * and connecting to a port that is not a client listener.
  */
 function withHint(code: number, text: string): string {
   if (UNKNOWN_CA.test(text))
-    return `${text} (the server certificate is signed by an untrusted CA: check that both sides use the same ca.crt)`;
+    return `${text} (the server certificate is signed by an untrusted CA: check that the client and the server use the same ca.crt)`;
   if (code !== GRPC_CODE.UNIMPLEMENTED) return text;
   return `the address is not a Bellwether client listener (is it a --peer-listen address?): ${text}`;
 }
@@ -109,9 +110,9 @@ function reasonOf(status: PlainStatus): Reason {
 }
 
 /**
- * Classifies a RESOURCE_EXHAUSTED status. Both the client and the broker can report an oversized message with the
- * same text. If the broker reports it, the request was too large and was not processed. If the local client reports
- * it, the response was too large and the request was processed.
+ * Classifies a RESOURCE_EXHAUSTED status. The client and the broker report an oversized message with the same text.
+ * A status from the broker means that the request was too large and was not processed. A status from the local
+ * client means that the request was processed but the response was too large.
  */
 function classifyResourceExhausted(status: PlainStatus): Reason {
   if (!status.details.startsWith(MESSAGE_TOO_LARGE)) return 'CONNECTION_LOST';
@@ -119,8 +120,8 @@ function classifyResourceExhausted(status: PlainStatus): Reason {
 }
 
 /**
- * Returns whether the local grpc-js client generated a status with the given prefix. A status from the network has
- * at least a content-type header, whereas a local one has no headers.
+ * Returns whether a status has the given prefix and was generated by the local grpc-js client. A locally generated
+ * status has no headers. A status received from the network has at least a content-type header.
  */
 function isLocalStatus(status: PlainStatus, prefix: string): boolean {
   return status.details.startsWith(prefix) && Object.keys(status.metadata.getMap()).length === 0;

@@ -16,8 +16,8 @@ const ERROR_DOMAIN = 'bellwether';
 const OUTCOME_KEY = 'outcome';
 
 /**
- * Maximum number of ErrorInfo.metadata entries sent. Together with `METADATA_VALUE_CHARS_MAX`, it limits trailers
- * to a few KiB.
+ * Maximum number of ErrorInfo.metadata entries to send. This limit and `METADATA_VALUE_CHARS_MAX` keep the trailers
+ * within a few KiB.
  */
 const METADATA_ENTRIES_MAX = 16;
 
@@ -101,8 +101,8 @@ function errorInfo(error: BellwetherError): ErrorInfo {
 }
 
 /**
- * Returns the retry delay for an error, or undefined if retrying the unchanged request after a delay cannot
- * succeed.
+ * Returns the retry backoff for an error, in nanoseconds. Returns undefined if waiting and resending the same
+ * request cannot succeed.
  */
 function retryDelayNanos(error: BellwetherError): number | undefined {
   if (!error.retryable) return undefined;

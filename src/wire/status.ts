@@ -37,7 +37,10 @@ const DETAILS_KEY = 'grpc-status-details-bin';
  */
 const MESSAGE_CHARS_MAX = 1024;
 
-/** Outcome sentences in status messages. Released SDKs match these exact strings. */
+/**
+ * Text that describes each outcome in a gRPC status message. Do not change these strings, because released SDKs
+ * match them exactly.
+ */
 const OUTCOME_TEXT: Readonly<Record<Outcome, string>> = {
   NOT_APPLIED: 'Not applied.',
   UNKNOWN: 'It is unknown whether it was applied.',
@@ -45,8 +48,8 @@ const OUTCOME_TEXT: Readonly<Record<Outcome, string>> = {
 };
 
 /**
- * Converts `error` to a gRPC status. The status has structured details for programs. For users of tools such as
- * grpcurl, it also has plain-text trailers and a message that ends with the outcome and the recommended action.
+ * Converts `error` to a gRPC status. Programs read the structured error details. For users of tools such as
+ * grpcurl, the status also has plain-text trailers. Its message ends with the outcome and the recommended action.
  */
 export function toServiceError(error: BellwetherError): WireError {
   const details = textOf(error);
@@ -63,7 +66,7 @@ export function toServiceError(error: BellwetherError): WireError {
   return { code: error.row.code, details, metadata };
 }
 
-/** Converts `error` to a status that is embedded in a stream response and applies to a single request. */
+/** Converts `error` to a per-request status, which is embedded in a stream response. */
 export function toStatus(error: BellwetherError): Status {
   return statusOf(error, textOf(error));
 }
@@ -76,10 +79,10 @@ export function fromStatus(status: Status): BellwetherError {
 }
 
 /**
- * Converts any error that grpc-js throws or passes to a callback to a `BellwetherError`. Never throws.
+ * Converts any grpc-js error to a `BellwetherError`. Never throws.
  *
- * An error without Bellwether details has the outcome NOT_APPLIED only if its status shows that the request was not
- * processed.
+ * If the error has no Bellwether error details, the outcome is NOT_APPLIED only when the status proves that the
+ * request was not processed.
  */
 export function fromServiceError(error: unknown): BellwetherError {
   if (error instanceof BellwetherError) return error;
@@ -108,12 +111,13 @@ function fromDetails(
 ): BellwetherError {
   if (isReason(reason)) {
     const plain = new BellwetherError(reason, message, { metadata, leaderHint, cause });
-    // The recommended action is not matched, because its wording differs between releases.
+    // Find the suffix by its outcome text only. The wording of the recommended action differs between releases.
     const end = message.lastIndexOf(`. ${OUTCOME_TEXT[plain.outcome]} `);
     if (end < 0) return plain;
     return new BellwetherError(reason, message.slice(0, end), { metadata, leaderHint, cause });
   }
-  // The reason is from a newer broker, so its outcome is not known. Use INTERNAL, whose outcome is UNKNOWN.
+  // A newer broker sent an error reason that this release does not recognize. Report it as INTERNAL, which has the
+  // outcome UNKNOWN.
   return new BellwetherError('INTERNAL', `${reason}: ${message}`, {
     metadata: { ...metadata, reason },
     leaderHint,
@@ -127,20 +131,24 @@ function textOf(error: BellwetherError): string {
 }
 
 /**
- * Returns the outcome and recommended action that are appended to every status message. The SDK removes this
+ * Returns the suffix of a status message, which states the outcome and the recommended action. The SDK removes this
  * suffix.
  */
 function messageSuffix(error: BellwetherError): string {
   return `. ${OUTCOME_TEXT[error.outcome]} ${error.row.action}`;
 }
 
-/** Truncates a message and replaces lone surrogates, which would make `encodeURI` throw in grpc-js. */
+/**
+ * Truncates a message and replaces lone UTF-16 surrogates. grpc-js calls `encodeURI` on the message, and that call
+ * throws on a lone surrogate.
+ */
 function sanitizeMessage(text: string): string {
   return text.slice(0, MESSAGE_CHARS_MAX).replace(/\p{Surrogate}/gu, '\ufffd');
 }
 
 /**
- * Truncates a string and replaces characters other than printable ASCII, which gRPC metadata values do not allow.
+ * Truncates a string and replaces all characters that are not printable ASCII. gRPC metadata values allow only
+ * printable ASCII.
  */
 function headerText(text: string): string {
   return text.slice(0, MESSAGE_CHARS_MAX).replace(/[^ -~]/g, '?');

@@ -30,8 +30,8 @@ const snappy = load('snappyjs') as Snappy;
 const TOO_LARGE = 'ERR_BUFFER_TOO_LARGE';
 
 /**
- * An incremental decoder that yields decompressed chunks. `bytesMax` is the maximum output size. A chunk that
- * starts beyond that limit may be incorrect.
+ * An incremental decoder that yields decompressed chunks. `bytesMax` is the maximum output size. Chunks after the
+ * first `bytesMax` bytes of output may contain invalid data.
  */
 export type Steps = (bytes: Uint8Array, bytesMax: number) => Generator<Uint8Array, void>;
 
@@ -40,8 +40,8 @@ export function tooLarge(): Error {
 }
 
 /**
- * Magic bytes of the snappy-java (xerial) format. They are followed by the version, the minimum compatible version
- * and length-prefixed blocks.
+ * Magic bytes of the snappy-java (xerial) stream format. The rest of the stream contains the version, the minimum
+ * compatible version and length-prefixed blocks.
  */
 const XERIAL_MAGIC = Buffer.from('82534e4150505900', 'hex');
 const XERIAL_HEADER_BYTES = 16;
@@ -82,8 +82,8 @@ const LZ4_STORED = 0x80000000;
 const LZ4_WINDOW_BYTES = 65_536;
 
 /**
- * Decodes one LZ4 frame, which consists of a header of at least 7 bytes, length-prefixed blocks and a zero length
- * as the end mark.
+ * Decodes one LZ4 frame. A frame has a header of at least 7 bytes, followed by length-prefixed blocks. A block
+ * length of zero ends the frame.
  */
 export const lz4Steps: Steps = function* (bytes, bytesMax) {
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);

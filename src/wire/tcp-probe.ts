@@ -1,6 +1,7 @@
 /**
- * Checks whether a process is listening on an address by opening a TCP connection. The kernel accepts the
- * connection if the process is alive, and refuses it in under a millisecond if the process has exited.
+ * Checks whether a process is listening on an address by opening a TCP connection. If the process is alive, the
+ * kernel accepts the connection. If the process has exited, the kernel refuses the connection in under a
+ * millisecond.
  */
 
 import { connect } from 'node:net';
@@ -9,11 +10,11 @@ import { socketAddress } from '../base/config.js';
 export type ProbeResult = 'refused' | 'answered' | 'silent';
 
 /**
- * Makes one connection attempt and calls `onResult` exactly once. Returns a function that cancels the probe, after
- * which `onResult` is not called.
+ * Makes one connection attempt and calls `onResult` exactly once. Returns a function that cancels the probe. A
+ * cancelled probe does not call `onResult`.
  *
  * @param address HOST:PORT, with an IPv6 host in brackets.
- * @param timeoutMs Time without a response after which the result is 'silent'.
+ * @param timeoutMs Connection timeout. If it expires, the result is 'silent'.
  */
 export function probe(
   address: string,
@@ -32,8 +33,8 @@ export function probe(
     end();
     onResult(result);
   };
-  // Defer the timeout with setImmediate, so that socket events that arrived while the event loop was blocked are
-  // handled first.
+  // Defer the timeout with setImmediate. If the event loop was blocked, pending socket events must be handled
+  // before the timeout.
   const timer = setTimeout(() => setImmediate(report, 'silent'), timeoutMs).unref();
   socket.on('connect', () => {
     report('answered');

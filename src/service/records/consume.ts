@@ -1,8 +1,10 @@
 /**
- * Streams the committed records of a partition from a start position, and then new records as they are committed.
+ * Streams the committed records of a partition from a start position. After catching up, the stream delivers new
+ * records as they are committed.
  *
- * A stream holds only an offset and uses the log as its buffer. It reads only when the client can accept more data,
- * waits at the high watermark without polling, and ends as soon as another broker becomes the leader.
+ * A stream stores only its current offset and buffers no records. It reads from the log only when the client can
+ * accept more data (backpressure). At the high watermark, it waits without polling. The stream ends as soon as
+ * another broker becomes the leader.
  */
 
 import type { BellwetherError } from '../../errors/bellwether-error.js';
@@ -25,7 +27,7 @@ export interface ConsumeRequest extends PartitionRef {
   readonly start: number | 'earliest' | 'latest' | { readonly timestampMs: number };
   /** Exclusive end offset, or undefined to consume indefinitely. */
   readonly endOffset: number | undefined;
-  /** Whether to stop at the high watermark as of the start of the stream. */
+  /** Whether to stop at the high watermark that the partition had when the stream started. */
   readonly untilEnd: boolean;
   /** Maximum bytes per response message. Defaults to 1 MiB. */
   readonly bytesMax?: number | undefined;
@@ -43,8 +45,8 @@ export interface ConsumeSink {
    */
   readonly isFull: boolean;
   /**
-   * Sends the batches read at `offset`, up to `endOffset`, and returns the next offset to read. The first call has
-   * no batches; it reports the start offset and the topic ID.
+   * Sends the batches read at `offset`, excluding records at or after `endOffset`. Returns the next offset to read.
+   * The first call has no batches and only reports the start offset and the topic ID.
    */
   send(fetched: Fetched, offset: number, endOffset: number, topicId?: string): number;
   /** Sets the callback that is invoked when the sink can accept more data or has closed. */
@@ -60,7 +62,8 @@ type LeaderLocation = 'here' | 'elsewhere' | 'nowhere';
  * Runs a consume stream. Resolves when the stream reaches its end offset or the client disconnects.
  *
  * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER, NO_LEADER, OFFSET_OUT_OF_RANGE, SHUTTING_DOWN,
- * TOO_MANY_STREAMS. If the start or end position depends on the high watermark, also any error of `listOffset`.
+ * TOO_MANY_STREAMS. Can also throw any error of `listOffset` if the start or end position depends on the high
+ * watermark.
  */
 export async function consume(
   broker: RecordsBroker,
@@ -131,7 +134,10 @@ class Reader implements ClientStream {
     this.#wake?.();
   }
 
-  /** Wakes the reader whenever the leader's location changes. Returns a function that stops watching. */
+  /**
+   * Watches the partition's leadership and wakes the reader whenever the `LeaderLocation` changes. Returns a
+   * function that stops watching.
+   */
   watch(): () => void {
     return this.#broker.table.watch(this.#assignment.group, () => {
       const location = this.#locateLeader();
@@ -182,8 +188,8 @@ class Reader implements ClientStream {
   }
 
   /**
-   * Resolves the start position to an offset. If the start or end depends on the high watermark, first confirms
-   * leadership with a quorum, unless follower reads are allowed.
+   * Resolves the start position to an offset. If the start or end position depends on the high watermark, the
+   * lookup is a linearizable read (ReadIndex). Streams that allow follower reads skip the leadership check.
    */
   async #start(): Promise<number> {
     const { start, untilEnd, allowFollower } = this.#request;
@@ -208,8 +214,8 @@ class Reader implements ClientStream {
     const { topic, partition, allowFollower } = this.#request;
     const { group } = this.#assignment;
     const replica = this.#broker.replica(group);
-    // The replica is looked up by Raft group ID, so the stream does not continue on a topic that was recreated with
-    // the same name.
+    // Look up the replica by Raft group ID. If the topic is deleted and recreated with the same name, the stream
+    // must not continue on the new topic.
     if (replica === undefined || (!allowFollower && this.#locateLeader() === 'elsewhere')) {
       throw this.#broker.notLeaderError(group, { topic, partition });
     }
@@ -224,8 +230,8 @@ class Reader implements ClientStream {
   }
 
   /**
-   * Returns the size limit for the next read: an equal share of the consume memory budget, capped by the request's
-   * limit and the caller's quota.
+   * Returns the maximum size of the next read. Each stream gets an equal share of the consume memory budget. The
+   * request's size limit and the caller's quota can reduce that share.
    */
   #bytesMax(): number {
     const share = Math.floor(LIMITS.consumeBytesMax / this.#streams.consume.count);

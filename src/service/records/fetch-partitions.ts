@@ -1,6 +1,6 @@
 /**
- * Implements the Kafka Fetch request, which reads many partitions with one shared wait time and one total size
- * limit.
+ * Implements the Kafka Fetch request. One request reads from many partitions, and its maximum wait time and size
+ * limit apply to the request as a whole.
  */
 
 import type { Fetched, PartitionHost } from '../../broker/partition/partition-host.js';
@@ -16,7 +16,10 @@ import { bytesOf, applyThrottle } from '../call/throttle.js';
 import { nameOf } from '../topics/topic-lookup.js';
 import type { RecordsBroker } from './records-broker.js';
 
-/** Maximum time that a Kafka fetch waits for memory budget before it returns an empty response. */
+/**
+ * Maximum time that a Kafka fetch waits to reserve memory for its response. After this time, the fetch returns no
+ * records.
+ */
 const FETCH_BUDGET_WAIT_MS = 5_000;
 
 /** A partition to fetch. If the topic is identified only by its ID, `topic` is empty. */
@@ -44,8 +47,8 @@ export interface FetchPartitionsRequest {
 export type FetchOutcome = Fetched | BellwetherError;
 
 /**
- * Fetches from the requested partitions that this broker leads, and returns an error for each other partition. Any
- * partition error ends the wait immediately.
+ * Fetches records from the requested partitions. Returns an error for each partition that this broker does not
+ * lead. If any partition has an error, the fetch responds without waiting for `bytesMin`.
  */
 export async function fetchPartitions(
   broker: RecordsBroker,
@@ -53,7 +56,7 @@ export async function fetchPartitions(
   call: Call,
 ): Promise<{
   readonly outcomes: FetchOutcome[];
-  /** Time that the client should wait before its next fetch because of its quota. */
+  /** Quota throttle time: how long the client should wait before its next fetch. */
   readonly throttleMs: number;
 }> {
   const { signal, access } = call;
@@ -82,7 +85,7 @@ export async function fetchPartitions(
   const outcomes: FetchOutcome[] = [];
   let readBytes = 0;
   for (const partition of partitions) {
-    // A client that is over its quota or obtained no memory budget receives the partition offsets but no records.
+    // If the client is over its quota or no memory could be reserved, return the partition offsets without records.
     const leftBytes = lease === undefined ? 0 : responseBytesMax - readBytes;
     const isFirst = lease !== undefined && readBytes === 0;
     const outcome = await read(replicaAt, partition, leftBytes, isFirst, timeoutMs);
@@ -104,7 +107,7 @@ export async function fetchPartitions(
  */
 type ReplicaAt = (partition: FetchedPartition) => PartitionHost;
 
-/** Authorizes the read and returns the local leader replica, after checking the client's leader epoch. */
+/** Authorizes the read, validates the client's leader epoch, and returns the local leader replica. */
 function replicaOf(broker: RecordsBroker, partition: FetchedPartition, access: Access): PartitionHost {
   nameOf(broker, partition, access);
   checkPartitionRef(partition);
@@ -118,7 +121,8 @@ function replicaOf(broker: RecordsBroker, partition: FetchedPartition, access: A
 }
 
 /**
- * Returns whether the fetch can complete now, because `bytesMin` bytes are available or a partition has an error.
+ * Returns whether the fetch can respond immediately. It can if `bytesMin` bytes are available or any partition has
+ * an error.
  */
 function canComplete(
   replicaAt: ReplicaAt,
@@ -139,8 +143,8 @@ function canComplete(
 }
 
 /**
- * Returns an upper bound on the bytes that the fetch can read, allowing for a first batch that exceeds its
- * partition's limit.
+ * Returns an upper bound on the number of bytes that the fetch can read. The bound includes a first batch that is
+ * larger than the per-partition limit.
  */
 function bytesToRead(replicaAt: ReplicaAt, partitions: readonly FetchedPartition[]): number {
   let bytes = 0;
@@ -155,7 +159,7 @@ function bytesToRead(replicaAt: ReplicaAt, partitions: readonly FetchedPartition
   return bytes;
 }
 
-/** Resolves when any of the partitions commits new records or may have changed its leader, or after `waitMs`. */
+/** Resolves when any partition commits new records, when a leader may have changed, or when `waitMs` elapses. */
 function waitForChange(
   broker: RecordsBroker,
   partitions: readonly FetchedPartition[],
@@ -202,9 +206,8 @@ async function read(
 }
 
 /**
- * Checks that an offset is in range, and confirms leadership with a quorum before reporting that it is not.
- * OFFSET_OUT_OF_RANGE makes a consumer reset its position, so a stale leader must not return it for an offset that
- * exists on the new leader.
+ * Checks that a fetch offset is in range. Before returning OFFSET_OUT_OF_RANGE, confirms leadership with a quorum
+ * (ReadIndex). That error makes a consumer reset its position, and the offset could exist on a newer leader.
  */
 async function checkOffset(replica: PartitionHost, offset: number, timeoutMs: number): Promise<void> {
   try {

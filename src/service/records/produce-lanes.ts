@@ -1,6 +1,6 @@
 /**
- * Orders the requests of one produce stream. Each partition has a queue, called a lane, whose requests are appended
- * and acknowledged in arrival order. Lanes do not block each other.
+ * Orders the requests of one produce stream. Each partition has its own queue, called a lane. The requests in a
+ * lane are appended and acknowledged in arrival order. Lanes do not block each other.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -43,7 +43,7 @@ interface Lane {
   readonly inFlight: Write[];
   /** The in-flight writes that have not been submitted to the log yet. */
   readonly waiting: Write[];
-  /** Whether a write is being appended. Later writes must wait so that they are not reordered. */
+  /** Whether a write is being appended. Later writes in the lane wait for that append, to preserve ordering. */
   isBusy: boolean;
   isAdvancing: boolean;
 }
@@ -78,8 +78,8 @@ export class ProduceLanes {
   }
 
   /**
-   * Queues a write. If `rejection` is given, the write is not appended, and that error is sent as its response in
-   * request order.
+   * Queues a write. If `rejection` is given, the write is not appended and fails with that error. The error
+   * response is still sent in request order.
    */
   enqueue(laneRequest: LaneRequest, rejection?: BellwetherError): void {
     const { topic, partition, batch } = laneRequest.request;
@@ -106,7 +106,10 @@ export class ProduceLanes {
     return lane;
   }
 
-  /** Submits a lane's queued writes to the log until one of them has to wait. */
+  /**
+   * Submits a lane's queued writes to the log in order. Stops at the first write that cannot be appended
+   * immediately.
+   */
   #advance(lane: Lane): void {
     if (lane.isAdvancing) return;
     lane.isAdvancing = true;
@@ -130,8 +133,8 @@ export class ProduceLanes {
   }
 
   /**
-   * Appends one write, retrying while the partition has too many uncommitted bytes. Calls `appended` as soon as the
-   * lane's next write may start. Never rejects; errors are returned.
+   * Appends one write to the log, and retries while the partition is over its limit of uncommitted bytes. Calls
+   * `appended` as soon as the next write in the lane may start. Returns errors instead of throwing them.
    */
   async #write({ request, deadlineMs, times }: Write, appended: () => void): Promise<ProduceOutcome> {
     const { clock } = this.#broker;

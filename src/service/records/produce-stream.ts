@@ -1,6 +1,6 @@
 /**
- * Serves one client's produce stream. It applies backpressure when too many requests are in flight, and responds to
- * every request that it has read.
+ * Serves one client's produce stream. The stream applies backpressure when too many requests are in flight. Every
+ * request read from the stream gets a response.
  */
 
 import type { ClientStream } from '../admission/client-streams.js';
@@ -12,10 +12,10 @@ import { type LaneRequest, ProduceLanes, type ProduceOutcome } from './produce-l
 import type { ClientState } from '../admission/client-state.js';
 import type { RecordsBroker } from './records-broker.js';
 
-/** During shutdown, the time that a produce stream must be idle before the broker closes it. */
+/** Idle timeout of a produce stream while the broker is shutting down. */
 const SHUTDOWN_IDLE_MS = 50;
 
-/** The transport's interface to the client of a produce stream. */
+/** The client connection of a produce stream, implemented by the transport layer. */
 export interface ProducingClient {
   /** Whether the response buffer is full because the client is not reading. */
   readonly isFull: boolean;
@@ -58,7 +58,7 @@ class ProduceStream implements ClientStream {
   #isHalfClosed = false;
   /** The error to close the stream with. Set when the broker starts shutting down. */
   #stopping: BellwetherError | undefined;
-  /** Whether no request has arrived since the last idle check during shutdown. */
+  /** Whether the stream has been idle since the previous idle check. Used only during shutdown. */
   #isIdle = false;
   /** The authorization error, set when the client loses its permission to write. */
   #accessError: BellwetherError | undefined;
@@ -79,8 +79,8 @@ class ProduceStream implements ClientStream {
   }
 
   /**
-   * Queues a write. If `rejection` is given, the write is not appended, and that error is sent as its response in
-   * request order.
+   * Queues a write. If `rejection` is given, the write is not appended and fails with that error. The error
+   * response is still sent in request order.
    */
   enqueue(write: LaneRequest, rejection?: BellwetherError): void {
     this.#isIdle = false;
@@ -90,7 +90,7 @@ class ProduceStream implements ClientStream {
     this.updateFlowControl();
   }
 
-  /** Time that the client should wait before its next request because of its quota. */
+  /** Quota throttle time: how long the client should wait before its next request. */
   get throttleMs(): number {
     return Math.ceil(this.#access.throttle.delayMs('write'));
   }
@@ -108,8 +108,12 @@ class ProduceStream implements ClientStream {
   }
 
   /**
-   * Pauses or resumes reading from the stream. Reading is paused while too many writes are in flight, the response
-   * buffer is full, or the client is throttled or no longer authorized.
+   * Applies backpressure by pausing or resuming reads from the stream. Reading is paused while any of these
+   * conditions is true:
+   * - Too many writes are in flight.
+   * - The response buffer is full.
+   * - The client is throttled.
+   * - The client is no longer authorized.
    */
   updateFlowControl(): void {
     const isBlocked = this.#isThrottled || this.#accessError !== undefined;
@@ -120,13 +124,13 @@ class ProduceStream implements ClientStream {
     else this.#client.resume();
   }
 
-  /** Called when the client has finished sending. Closes the stream after all responses have been sent. */
+  /** Called when the client half-closes the stream. Closes the stream after all responses have been sent. */
   halfClosed(): void {
     this.#isHalfClosed = true;
     this.#closeWhenDrained();
   }
 
-  /** Stops reading requests, and closes the stream with `error` after responding to the accepted ones. */
+  /** Stops reading requests. After responding to the requests already accepted, closes the stream with `error`. */
   revoke(error: BellwetherError): void {
     this.#accessError = error;
     this.updateFlowControl();
@@ -148,9 +152,9 @@ class ProduceStream implements ClientStream {
   }
 
   /**
-   * Returns the error for a write that must be rejected: the client lacks the write permission, or the broker is
-   * shutting down and still leads the partition. Writes to other partitions proceed, so that their errors identify
-   * the leader.
+   * Returns an error if a write must be rejected. A write is rejected if the client lacks the write permission.
+   * During shutdown, a write is also rejected if this broker still leads the partition. Writes to other partitions
+   * proceed, so that they fail with a leader hint.
    */
   #rejectionFor({ request: { topic, partition } }: LaneRequest): BellwetherError | undefined {
     try {
@@ -171,8 +175,8 @@ class ProduceStream implements ClientStream {
   }
 
   /**
-   * Closes the stream once it is idle and has no writes in flight. Requests that the client sent before it learns
-   * of the shutdown still get a response, so their outcome is known.
+   * Closes the stream once it is idle and has no writes in flight. The client may still send requests until it
+   * learns of the shutdown. Responding to those requests avoids unknown outcomes.
    */
   #closeWhenIdle(error: BellwetherError): void {
     this.#isIdle = true;

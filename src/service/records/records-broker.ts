@@ -1,4 +1,4 @@
-/** The broker members that `service/records` may use. */
+/** The subset of the `Broker` interface that `service/records` depends on. */
 
 import type { Broker } from '../../broker/broker.js';
 import type { TopicsBroker } from '../topics/topics-broker.js';

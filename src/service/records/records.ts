@@ -1,4 +1,4 @@
-/** Operations that produce, fetch and delete the records of a partition, and list its offsets. */
+/** Partition operations: produce, fetch, list offsets and delete records. */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import {
@@ -37,7 +37,7 @@ export const FETCH_WAIT_MS_MAX = 30_000;
 
 /**
  * Compression codecs that require feature level 2: snappy and LZ4. The first release cannot load a log that
- * contains them.
+ * contains batches with these codecs.
  */
 const FEATURE_LEVEL_2_CODECS: ReadonlySet<number> = new Set([2, 3]);
 
@@ -54,8 +54,8 @@ export interface ProduceRequest extends PartitionRef {
  * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER, NO_LEADER, NOT_ENOUGH_REPLICAS,
  * UNCOMMITTED_BYTES_EXCEEDED, DISK_FULL, BROKER_WRITE_BUFFER_FULL, UNANSWERED_BYTES_EXCEEDED, CORRUPT_RECORD_BATCH,
  * UNSUPPORTED_RECORD_BATCH, RECORD_BATCH_TOO_LARGE, REQUEST_TIMEOUT, COMMIT_TIMEOUT, LEADERSHIP_LOST.
- * @throws BellwetherError OUT_OF_ORDER_SEQUENCE, FENCED_PRODUCER. Leadership is confirmed before these two are
- * returned, which can fail with any error of `confirmed` in reads.ts.
+ * @throws BellwetherError OUT_OF_ORDER_SEQUENCE, FENCED_PRODUCER. The broker confirms its leadership (ReadIndex)
+ * before throwing either error. That check can fail with any error of `confirmed` in reads.ts.
  */
 export async function produce(broker: RecordsBroker, request: ProduceRequest, call: Call): Promise<Produced> {
   const pause = applyThrottle(broker, 'write', call);
@@ -68,8 +68,8 @@ export async function produce(broker: RecordsBroker, request: ProduceRequest, ca
 }
 
 /**
- * Records the metrics of an acknowledged write, and logs the write if it was slow. Call it when the response is
- * sent.
+ * Updates the metrics for an acknowledged write, and logs the write if it was slow. Call this function when the
+ * response is sent.
  */
 export function recordAcknowledgement(
   { metrics, clock, log }: RecordsBroker,
@@ -84,8 +84,9 @@ export function recordAcknowledgement(
 }
 
 /**
- * Appends a batch like `produce`, without throttling or acknowledgement metrics. Calls `appended`, possibly
- * synchronously, once the batch's position in the log is fixed. Any batch produced after that is ordered after it.
+ * Appends a batch like `produce`, but without quota throttling or acknowledgement metrics. Calls `appended` once
+ * the batch has a position in the log, so batches produced later are ordered after this batch. The callback may run
+ * synchronously.
  */
 export async function appendBatch(
   broker: RecordsBroker,
@@ -104,8 +105,8 @@ export async function appendBatch(
 }
 
 /**
- * Records a rejected batch from an idempotent producer in the partition's producer state, so that later in-flight
- * batches are not accepted before its retry.
+ * Records in the producer state that a batch from an idempotent producer was rejected. The producer's later
+ * in-flight batches are then refused until the rejected batch is retried.
  */
 function recordRejection(
   broker: RecordsBroker,
@@ -166,8 +167,8 @@ async function write(
     const appendedMs =
       hasAppendTimes(config) || hasLogAppendTime(header) ? Math.floor(broker.clock.wallMs()) : undefined;
     if (appendedMs !== undefined) stampAppendTime(request.batch, appendedMs);
-    // As in Kafka, retention and timestamp lookups use the batch header, so correct its maximum timestamp to match
-    // the records.
+    // Correct the maximum timestamp in the batch header to match the records. As in Kafka, retention and timestamp
+    // lookups rely on that field.
     else if (maxTimestampMs !== header.maxTimestampMs) stampMaxTimestamp(request.batch, maxTimestampMs);
     const { acks } = request;
     const leftMs = deadlineMs - broker.clock.monotonicMs();
@@ -192,8 +193,8 @@ export function initProducer(
 }
 
 /**
- * Rejects a write with acks=all before it is appended if the ISR is smaller than `min_insync_replicas`, as Kafka
- * does. If the partition has fewer voters than that setting, all of them must be in sync.
+ * Rejects a write with acks=all if the ISR is smaller than `min_insync_replicas`. As in Kafka, the check runs
+ * before the append. If the partition has fewer voters than `min_insync_replicas`, every voter must be in sync.
  */
 function checkInSync(broker: RecordsBroker, { assignment, group }: PartitionHost, minInSync: number): void {
   if (minInSync <= 1) return;
@@ -217,8 +218,9 @@ export interface FetchedFromTopic extends Fetched {
 }
 
 /**
- * Reads committed record batches. A follower serves the records that it knows to be committed if the caller allows
- * follower reads or no leader is known. This is safe because committed records never change.
+ * Reads committed record batches. A follower can serve the fetch if the caller allows follower reads or no leader
+ * is known. A follower returns only records that it knows are committed, which is safe because committed records
+ * never change.
  *
  * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER, NO_LEADER, OFFSET_OUT_OF_RANGE, REQUEST_TIMEOUT.
  */
@@ -257,7 +259,8 @@ export async function fetch(
     throw error;
   });
   const bytes = bytesOf(fetched);
-  // The listener may decompress batches, so reserve the maximum response size if any batch is compressed.
+  // If any batch is compressed, reserve memory for the maximum response size, because the listener may decompress
+  // the batch.
   const mayGrow = fetched.batches.some((batch) => readBatchHeader(batch).compression !== 0);
   lease.retain(mayGrow ? LIMITS.fetchBytesMax : bytes, call.onDelivered);
   broker.metrics.topics.recordFetch(request.topic, bytes);
@@ -266,7 +269,7 @@ export async function fetch(
 }
 
 function fetchBudgetTimeout({ id }: RecordsBroker): BellwetherError {
-  const text = `the fetch timed out because other fetch responses exhausted the memory budget of broker ${id}; retry the fetch`;
+  const text = `the fetch timed out waiting for memory because other fetch responses exhausted the memory budget of broker ${id}; retry the fetch`;
   return new BellwetherError('REQUEST_TIMEOUT', text, { metadata: { broker: id } });
 }
 
@@ -282,12 +285,9 @@ export interface ListOffsetRequest extends PartitionRef {
 
 export interface ListedOffset {
   readonly offset: Offset;
-  /** Current term of the responding leader. */
+  /** Current Raft term (leader epoch) of the responding leader. */
   readonly term: number;
-  /**
-   * Timestamp of the record that a timestamp lookup found. Undefined if no record matched or the lookup was not by
-   * timestamp.
-   */
+  /** Timestamp of the matching record. Undefined if no record matched or the lookup was not by timestamp. */
   readonly timestampMs?: number | undefined;
 }
 
@@ -323,8 +323,8 @@ export interface DeleteRecordsRequest extends PartitionRef {
 }
 
 /**
- * Deletes the oldest records of a partition that this broker leads, on all replicas. Returns the new log start
- * offset.
+ * Deletes the oldest records of a partition from all replicas, and returns the new log start offset. This broker
+ * must be the partition leader.
  *
  * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER, NO_LEADER, OFFSET_OUT_OF_RANGE, or any error of a
  * produce request with acks=all.

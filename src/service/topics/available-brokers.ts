@@ -1,13 +1,13 @@
 /**
- * Determines the replication factor of a new topic and the brokers that can host its replicas. Brokers that are
- * expected to join are counted. Otherwise a topic created during cluster startup would permanently have too few
- * replicas.
+ * Determines the replication factor of a new topic and the brokers that can host its replicas. The broker count
+ * includes brokers that have yet to join. Otherwise a topic created during cluster startup would permanently have
+ * too few replicas.
  */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { asLogIndex, type BrokerId } from '../../raft/types.js';
 import type { TopicsBroker } from './topics-broker.js';
 
-/** Default replication factor of a new topic, if the cluster has at least this many brokers. */
+/** Default replication factor of a new topic. A smaller cluster uses its number of brokers instead. */
 const REPLICATION_FACTOR_DEFAULT = 3;
 
 export interface ReplicationRequest {
@@ -18,16 +18,17 @@ export interface ReplicationRequest {
 
 export interface AvailableBrokers {
   readonly replicationFactor: number;
-  /** Active brokers that can host replicas. There are at least `replicationFactor` of them. */
+  /** Active brokers that can host replicas. Contains at least `replicationFactor` brokers. */
   readonly active: readonly BrokerId[];
 }
 
 /**
- * Resolves once enough brokers are active for the replication factor. Waits only if the brokers that are expected
- * to join would be enough.
+ * Waits until enough brokers are active to satisfy the replication factor. Fails immediately if there would be too
+ * few brokers even after all expected brokers have joined.
  *
- * @throws BellwetherError INVALID_REPLICATION_FACTOR; TOPIC_ALREADY_EXISTS instead of waiting for a topic that
- * exists; NO_LEADER if this broker has no cluster metadata yet.
+ * @throws BellwetherError INVALID_REPLICATION_FACTOR if there are too few brokers.
+ * @throws BellwetherError TOPIC_ALREADY_EXISTS if a wait is needed but the topic already exists.
+ * @throws BellwetherError NO_LEADER if this broker has no cluster metadata yet.
  */
 export async function waitForBrokers(
   broker: TopicsBroker,

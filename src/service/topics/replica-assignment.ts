@@ -9,7 +9,10 @@ import type { TopicsBroker } from './topics-broker.js';
 /** The replicas of each new partition, with the preferred leader first. */
 export type Assignments = readonly (readonly BrokerId[])[];
 
-/** Distributes new partitions across the `active` brokers. Live brokers are chosen first as preferred leaders. */
+/**
+ * Distributes the replicas of new partitions across the `active` brokers. When choosing preferred leaders, live
+ * brokers take priority.
+ */
 export function assignReplicas(
   broker: TopicsBroker,
   active: readonly BrokerId[],
@@ -22,7 +25,8 @@ export function assignReplicas(
 }
 
 /**
- * Validates a manual replica assignment and returns its replication factor, which must be equal for all partitions.
+ * Validates a manual replica assignment and returns its replication factor. All partitions must have the same
+ * number of replicas.
  *
  * @throws BellwetherError INVALID_REQUEST
  */

@@ -1,4 +1,4 @@
-/** Validates the topic configs in requests and describes them in responses. */
+/** Validates topic configs in requests, and builds topic config descriptions for responses. */
 
 import {
   TOPIC_CONFIG,
@@ -24,7 +24,7 @@ export interface Setting {
 /**
  * Parses and validates topic config overrides.
  *
- * @throws BellwetherError INVALID_REQUEST, which identifies the invalid entry as `FIELD.NAME`.
+ * @throws BellwetherError INVALID_REQUEST. The error identifies the invalid config as `FIELD.NAME`.
  */
 export function checkedSettings(field: string, settings: Settings): TopicOverrides {
   const set: Partial<Record<TopicConfigName, number>> = {};
@@ -40,7 +40,7 @@ export function checkedSettings(field: string, settings: Settings): TopicOverrid
 }
 
 /**
- * Validates the names of topic configs to reset. None of them may also appear in `set`.
+ * Validates the names of the topic configs to reset. A config that is reset must not also appear in `set`.
  *
  * @throws BellwetherError INVALID_REQUEST
  */

@@ -7,8 +7,8 @@ import type { ClientState } from '../admission/client-state.js';
 import type { TopicsBroker } from './topics-broker.js';
 
 /**
- * Maximum number of partitions to describe per event loop iteration, so that a topic with thousands of partitions
- * does not block writes.
+ * Maximum number of partitions to describe per event loop iteration. Without this limit, describing a topic with
+ * thousands of partitions would block the event loop and delay writes.
  */
 const PARTITIONS_PER_CHUNK = 500;
 
@@ -25,8 +25,7 @@ export interface PartitionDescription {
   leader: string;
   term: number;
   /**
-   * Broker IDs of the replicas. As in Kafka, during a reassignment this includes both the adding and the removing
-   * replicas.
+   * Broker IDs of the replicas. As in Kafka, the list includes replicas that a reassignment is adding or removing.
    */
   replicas: string[];
   inSyncReplicas: string[];
@@ -66,7 +65,7 @@ export class TopicDescriber {
     if (this.#signal?.aborted === true) {
       throw new BellwetherError(
         'REQUEST_TIMEOUT',
-        'the request was cancelled while large topics were being described',
+        'the request was cancelled before all topics were described',
       );
     }
     this.#hasStarted = true;

@@ -1,4 +1,4 @@
-/** Looks up topics by name or ID, and returns a description or an error for each one. */
+/** Looks up topics by name or ID, and returns a description or an error for each topic. */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Access } from '../call/access.js';
@@ -15,7 +15,7 @@ export interface TopicRef {
 }
 
 export interface LookUpTopicsRequest {
-  /** Topics to look up. Defaults to all topics that the caller may describe. */
+  /** Topics to look up. Defaults to all topics that the caller is authorized to describe. */
   readonly topics?: readonly TopicRef[] | undefined;
   /** Maximum time to wait for leader elections in progress. Defaults to 0. */
   readonly leaderWaitMs?: number | undefined;
@@ -32,8 +32,8 @@ export async function lookUpTopics(
 ): Promise<(TopicDescription | BellwetherError)[]> {
   const wanted = topics ?? sortedTopics(broker, access);
   const deadlineMs = broker.clock.monotonicMs() + leaderWaitMs;
-  // Check peer liveness first, because a client may detect a leader failure just before this broker does. If the
-  // response names the failed leader again, librdkafka backs off for up to a second.
+  // Check peer liveness first, because a client may detect a leader failure before this broker does. If the
+  // metadata response still lists the failed leader, librdkafka backs off for up to a second.
   if (leaderWaitMs > 0 && wanted.length > 0) await broker.liveness.probe();
   for (const { topic } of leaderWaitMs === 0 ? [] : wanted) {
     const known = broker.cluster.state.topics.get(topic);
@@ -55,8 +55,8 @@ export async function lookUpTopics(
 }
 
 /**
- * Resolves a topic reference to the topic's name. The ID of a topic that the caller may not describe is treated as
- * unknown.
+ * Resolves a topic reference to the topic name. If the caller is not authorized to describe the topic, its ID is
+ * treated as unknown.
  *
  * @throws BellwetherError UNKNOWN_TOPIC_ID, or NO_LEADER if this broker's metadata may be stale.
  */

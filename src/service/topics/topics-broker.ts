@@ -1,4 +1,4 @@
-/** The broker members that `service/topics` may use. */
+/** The subset of the `Broker` interface that `service/topics` depends on. */
 
 import type { Broker } from '../../broker/broker.js';
 import type { Submitter } from '../../broker/metadata/submit.js';

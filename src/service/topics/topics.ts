@@ -34,8 +34,8 @@ export interface CreateTopicRequest extends TopicRequest {
   /** Number of replicas per partition. Defaults to 3, or to the number of brokers if that is lower. */
   readonly replicationFactor?: number | undefined;
   /**
-   * Manual replica assignment, which overrides `partitions` and `replicationFactor`. If omitted, replicas are
-   * assigned automatically.
+   * Manual replica assignment. It takes precedence over `partitions` and `replicationFactor`. If omitted, replicas
+   * are assigned automatically.
    */
   readonly assignments?: Assignments | undefined;
   readonly config?: Settings | undefined;
@@ -67,16 +67,16 @@ export async function createTopic(
   checkLevelOf(broker, config);
   const deadlineMs = broker.clock.monotonicMs() + timeoutMs;
   const leftMs = (): number => deadlineMs - broker.clock.monotonicMs();
-  // Wait for brokers for at most half of the timeout. The command needs the rest, because a timeout would leave its
-  // outcome unknown.
+  // Spend at most half of the timeout waiting for brokers. The controller command needs the remaining time, because
+  // its outcome is unknown if it times out.
   const { replicationFactor, assignments } = await assignmentsOf(broker, request, timeoutMs / 2);
   checkMinInSync('config', config, replicationFactor);
   if (request.isDryRun === true) return plannedTopic(broker, topic, assignments);
   const command = { kind: 'createTopic', topic, replicationFactor, assignments, config } as const;
   await submitCommand(broker, command, leftMs());
   const created = knownTopic(broker, topic);
-  // Wait for at most half of the remaining time. The topic now exists, and a timeout would hide that from the
-  // client.
+  // Wait for leaders for at most half of the remaining time. The topic has been created, so the request must not
+  // fail with a timeout.
   if (awaitsLeaders) await waitForLeaders(broker, created, Math.min(LIMITS.leaderWaitMsMax, leftMs() / 2));
   return new TopicDescriber(broker, clientState).describe(created);
 }
@@ -119,7 +119,7 @@ function plannedTopic(broker: TopicsBroker, topic: string, assignments: Assignme
   return { topic, topicId: '', partitions };
 }
 
-/** Resolves when this broker knows the leader of every partition of a topic, or after `timeoutMs`. */
+/** Waits until this broker knows the leader of every partition of a topic, or until `timeoutMs` elapses. */
 export async function waitForLeaders(
   { table, clock }: Pick<TopicsBroker, 'table' | 'clock'>,
   { partitions }: Pick<TopicState, 'partitions'>,
@@ -280,7 +280,7 @@ export function listTopics(
 }
 
 /**
- * Returns all topics that the caller may describe, sorted by name.
+ * Returns all topics that the caller is authorized to describe, sorted by name.
  *
  * @throws BellwetherError NO_LEADER if this broker has no cluster metadata yet.
  */
@@ -318,9 +318,9 @@ function checkLevelOf({ cluster }: TopicsBroker, set: TopicOverrides): void {
 }
 
 /**
- * Rejects a `min_insync_replicas` that exceeds the number of replicas, because it could never be met. Kafka accepts
- * such a config and then rejects every write with acks=all. A later reassignment to fewer replicas is still
- * allowed; see `checkInSync`.
+ * Rejects a `min_insync_replicas` value that exceeds the replication factor. Kafka accepts such a value and then
+ * rejects every write with acks=all. A later reassignment may still reduce the replication factor below the value;
+ * see `checkInSync`.
  *
  * @throws BellwetherError INVALID_REQUEST
  */

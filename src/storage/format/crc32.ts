@@ -1,7 +1,10 @@
 import { crc32 as zlibCrc32 } from 'node:zlib';
 import { nativeCrc } from '../../base/native-crc.js';
 
-/** Minimum input size for the native CRC package. For smaller inputs, its call overhead makes zlib faster. */
+/**
+ * Minimum input size for using the native CRC package. For smaller inputs, zlib is faster because it has less call
+ * overhead.
+ */
 const NATIVE_BYTES_MIN = 1_024;
 
 const native = nativeCrc();
@@ -21,8 +24,8 @@ const TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
 });
 
 /**
- * Computes the zlib CRC-32 of a short byte range, such as a frame header or an index entry. For so few bytes, a
- * table lookup in JavaScript is faster than creating a view and calling zlib.
+ * Computes the zlib CRC-32 of a short byte range, such as a frame header or an index entry. For short inputs, a
+ * table lookup in JavaScript is faster than creating a buffer view and calling zlib.
  */
 export function shortCrc32(bytes: Uint8Array, start: number, end: number, before: number): number {
   let crc = ~before;

@@ -43,7 +43,7 @@ export interface EndMark {
   readonly end: number;
 }
 
-/** An end mark with its number, which increases each time the mark is written. */
+/** An end mark and its mark number. The number increases with each write of the end mark. */
 export interface NumberedMark extends EndMark {
   readonly number: number;
 }
@@ -60,8 +60,8 @@ export function endMarkPath(directory: string): string {
 }
 
 /**
- * Reads the current end mark. Returns undefined if the file does not exist, as in a data directory created by the
- * first release.
+ * Reads the current end mark. Returns undefined if the file does not exist, for example because the first release
+ * created the data directory.
  *
  * @throws The errors of `decodeEndMark`.
  */
@@ -72,9 +72,9 @@ export async function readEndMark(location: EndMarkLocation): Promise<NumberedMa
 }
 
 /**
- * Decodes both blocks of the end mark file and returns the newer valid mark.
+ * Decodes the two blocks of the end mark file and returns the most recent valid mark.
  *
- * @throws STORAGE_CORRUPT if both blocks are invalid, which a crash cannot cause.
+ * @throws STORAGE_CORRUPT if both blocks are invalid. A crash can damage at most one block.
  * @throws DATA_DIRECTORY_UNUSABLE if the format version is unsupported.
  */
 export function decodeEndMark(path: string, file: Uint8Array, incarnation: string): NumberedMark {
@@ -100,7 +100,8 @@ export function verifyJournalEnd(directory: string, mark: EndMark, found: EndMar
   if (found === undefined || found.sequence < mark.sequence) {
     throw journalTailMissing(path, 0, 'the newest journal file is missing');
   }
-  // A newer file is valid. It was created just before a crash, or by a release that does not write the end mark.
+  // A journal file newer than the end mark is not an error. The file was created just before a crash, or by a
+  // release that does not write the end mark.
   if (found.sequence > mark.sequence) return;
   if (found.sizeBytes < mark.sizeBytes) {
     throw journalTailMissing(
@@ -110,11 +111,15 @@ export function verifyJournalEnd(directory: string, mark: EndMark, found: EndMar
     );
   }
   if (found.end < mark.end) {
-    throw journalTailMissing(path, found.end, `fsynced data is missing up to byte ${mark.end}`);
+    throw journalTailMissing(
+      path,
+      found.end,
+      `fsynced data is missing: the file should have valid frames up to byte ${mark.end}`,
+    );
   }
 }
 
-/** Encodes an end mark and returns the block with the file position to write it at. */
+/** Encodes an end mark. Returns the encoded block and its position in the end mark file. */
 export function encodeEndMark(
   mark: NumberedMark,
   incarnation: string,

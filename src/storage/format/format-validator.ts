@@ -1,11 +1,14 @@
 /**
- * Interface through which recovery validates the formats of entries and snapshots, which are opaque to the storage
- * layer.
+ * Interface that recovery uses to validate the formats of entries and snapshots. The storage layer does not
+ * interpret these payloads itself.
  */
 import type { RaftGroupId } from '../../raft/types.js';
 import type { UnsupportedFormat } from '../../raft/unsupported-format.js';
 
-/** Format validators. Each returns the unsupported format that it found, or undefined if the data is supported. */
+/**
+ * Format validation functions. Each function returns a description of the unsupported format, or undefined if the
+ * format is supported.
+ */
 export interface FormatValidator {
   readonly entry: (kind: number, payload: Uint8Array) => UnsupportedFormat | undefined;
   readonly snapshot: (group: RaftGroupId, data: Uint8Array) => UnsupportedFormat | undefined;

@@ -24,7 +24,7 @@ const ARENA_BYTES_PER_FRAME = FRAME_HEADER_BYTES + 8;
 
 const NO_PAYLOAD = new Uint8Array(0);
 
-/** Returns the size in bytes of the journal frame for a Raft hard state. */
+/** Returns the size in bytes of the journal frame that stores a Raft hard state (term, vote and commit index). */
 export function hardStateFrameBytes(state: HardState): number {
   return frameBytes(Buffer.byteLength(state.votedFor ?? ''));
 }
@@ -51,7 +51,9 @@ export class FrameBatch {
   readonly #arena: Buffer;
   readonly #buffers: Uint8Array[] = [];
   readonly #header = emptyFrameHeader();
-  /** Start of the arena range [#sliceStart, #cursor), which has not been added to `#buffers` yet. */
+  /**
+   * Start of the pending arena slice. The bytes in [#sliceStart, #cursor) have not been added to `#buffers` yet.
+   */
   #sliceStart = 0;
   #cursor = 0;
   #end: number;

@@ -15,11 +15,11 @@ import {
 import { FILE_HEADER_BYTES, type JournalFile } from './journal-file.js';
 import { unsupportedFormatError, storageCorrupt } from '../fs/storage-errors.js';
 
-/** The end of the contiguous run of valid frames at the start of a journal file. */
+/** Result of a frame scan, which describes where the valid frames of a journal file end. */
 export interface FrameScan {
   /** File position after the last valid frame. */
   readonly end: number;
-  /** Number of the last write batch, which is in an earlier file if this file has no frames. */
+  /** Number of the last write batch. If this file has no frames, the batch is in an earlier file. */
   readonly lastBatch: number;
   /** File position of the last write batch, or undefined if the file has no frames. */
   readonly lastBatchStart: number | undefined;
@@ -34,8 +34,8 @@ export type FrameVisitor = (header: Readonly<FrameHeader>, payload: Buffer, posi
  * @param bytes The contents of the whole file.
  * @param firstBatch Number of the first write batch in the file.
  * @throws STORAGE_CORRUPT if a valid frame is out of order.
- * @throws DATA_DIRECTORY_UNUSABLE if a frame has an unsupported type or kind. Such a frame is never truncated, even
- * if its payload is invalid.
+ * @throws DATA_DIRECTORY_UNUSABLE if a frame has an unsupported type or kind. Recovery never discards such a frame
+ * as a torn write, even if its payload is invalid.
  */
 export function scanFrames(
   file: JournalFile,
@@ -66,21 +66,21 @@ export function scanFrames(
 /** The result of searching for frame headers after the last valid frame of a journal file. */
 export interface TailScan {
   /**
-   * Position of a header from a later write batch, which proves that the invalid frame had been fsynced. Undefined
-   * if the tail is a torn write that can be discarded.
+   * Position of a frame header that belongs to a later write batch. Such a header proves that the invalid frame was
+   * fsynced and is therefore corrupt. Undefined if the tail is a torn write that can be discarded.
    */
   readonly laterBatchAt: number | undefined;
-  /** Position after the last complete or partial header, or `badAt` if there is none. */
+  /** File position after the last complete or partial frame header. Equals `badAt` if no header was found. */
   readonly end: number;
 }
 
 /**
- * Searches for frame headers at and after the invalid frame at position `badAt`. Stale headers in a recycled file
+ * Searches for frame headers, starting at the invalid frame at position `badAt`. Stale headers in a recycled file
  * fail the CRC check and are ignored.
  *
- * A write batch is written only after all earlier data is durable. A header whose batch starts after `badAt`
- * therefore proves that the invalid bytes are corruption. Headers whose batch starts at or before `badAt` belong to
- * a write torn by a crash, and the disk may have persisted any part of such a write.
+ * A write batch is written only after all earlier data is durable. If a header belongs to a batch that starts after
+ * `badAt`, the invalid frame was therefore fsynced and is corrupt. Any other header belongs to a torn write. After
+ * a crash, the disk may have persisted any part of a torn write.
  */
 export function scanTail(file: JournalFile, bytes: Buffer, badAt: number): TailScan {
   const header = emptyFrameHeader();
@@ -90,14 +90,17 @@ export function scanTail(file: JournalFile, bytes: Buffer, badAt: number): TailS
     if (header.batchStart > badAt) return { laterBatchAt: at, end };
     end = at + FRAME_HEADER_BYTES;
   }
-  // Include a partial header at the end of the file. If its missing bytes are zeros, extending the file would make
-  // it valid.
+  // Include a truncated header at the end of the file. If the missing bytes are all zeros, extending the file would
+  // make that header valid again.
   const cutFrom = Math.max(end, bytes.length - FRAME_HEADER_BYTES);
   const cutEnd = endOfData(bytes, cutFrom);
   return { laterBatchAt: undefined, end: cutEnd > cutFrom ? cutEnd : end };
 }
 
-/** Returns the position after the last non-zero byte at or after `from`, or `from` if all those bytes are zero. */
+/**
+ * Returns the position after the last non-zero byte in the buffer. Returns `from` if the buffer contains only zeros
+ * from that position on.
+ */
 export function endOfData(bytes: Buffer, from: number): number {
   for (let at = bytes.length; at > from; at--) if (bytes[at - 1] !== 0) return at;
   return from;

@@ -1,10 +1,13 @@
-/** CRC seeds for frames. A frame from a different file, Raft group or data directory fails validation. */
+/**
+ * Computes the CRC seeds for frames. Seeding makes a frame fail its CRC check if it comes from a different file,
+ * Raft group or data directory.
+ */
 import { crc32 } from './crc32.js';
 import type { RaftGroupId } from '../../raft/types.js';
 
 /**
- * Returns the CRC seed for the frames of a journal file. The seed differs for each file of an incarnation. Clients
- * cannot guess it, because they do not know the incarnation.
+ * Returns the CRC seed for the frames of a journal file. Each file in a data directory has a different seed.
+ * Clients cannot guess the seed, because it is derived from the data directory's incarnation UUID.
  */
 export function frameSeed(sequence: number, incarnation: string): number {
   return (crc32(incarnation) ^ sequence) >>> 0;

@@ -28,7 +28,7 @@ import { attempt, listNames } from '../fs/storage-errors.js';
 import { invariant } from '../../base/invariant.js';
 import { type UnsupportedFormat, checkFormatVersion } from '../../raft/unsupported-format.js';
 
-/** Size of the header block, which is also the position of the first frame. */
+/** Size of the file header block. The first frame starts at this position. */
 export const FILE_HEADER_BYTES = 4096;
 
 const MAGIC = Buffer.from('BWJOURNL', 'latin1');
@@ -53,13 +53,18 @@ export interface JournalFile {
   readonly storage: StorageFile;
   /** CRC seed for the frame headers in this file. */
   readonly seed: number;
-  /** Final end of the file. Set when the journal rolls to the next file, after which this file is read-only. */
+  /**
+   * Final end position of the file. Set when the journal rolls to the next file. The file is read-only from then
+   * on.
+   */
   seal: Seal | undefined;
   /** Number of asynchronous reads in progress. */
   readers: number;
-  /** Whether the file accepts no new reads and is closed when the reads in progress complete. */
+  /**
+   * Whether the file is retired. A retired file accepts no new reads and is closed when its pending reads complete.
+   */
   isRetired: boolean;
-  /** Whether the file is also hard-linked as a segment, in which case it must not be recycled. */
+  /** Whether the file is also hard-linked as a segment. A hard-linked file must not be recycled. */
   isSegment: boolean;
 }
 
@@ -141,8 +146,8 @@ function encodeFileHeader(header: FileHeader): Buffer {
 }
 
 /**
- * Returns the format version of a journal file if it is unsupported. Returns undefined if it is supported or the
- * header is corrupt.
+ * Checks the format version of a journal file, and returns a description of the version if it is unsupported.
+ * Returns undefined if the version is supported or the header is corrupt.
  */
 export function unknownFile(bytes: Buffer): UnsupportedFormat | undefined {
   return isFileHeader(bytes)
@@ -150,7 +155,10 @@ export function unknownFile(bytes: Buffer): UnsupportedFormat | undefined {
     : undefined;
 }
 
-/** Decodes a journal file header. Returns undefined if it is incomplete, corrupt or of an unsupported version. */
+/**
+ * Decodes a journal file header. Returns undefined if the header is incomplete, is corrupt or has an unsupported
+ * version.
+ */
 export function decodeFileHeader(bytes: Buffer): FileHeader | undefined {
   if (!isFileHeader(bytes) || bytes.readUInt32LE(8) !== FORMAT_VERSION) return undefined;
   return {
@@ -161,7 +169,10 @@ export function decodeFileHeader(bytes: Buffer): FileHeader | undefined {
   };
 }
 
-/** Returns whether `bytes` starts with a journal file header of any version whose magic and CRC are valid. */
+/**
+ * Returns whether `bytes` starts with a journal file header that has valid magic bytes and a valid CRC. The format
+ * version is not checked.
+ */
 function isFileHeader(bytes: Buffer): boolean {
   if (bytes.length < FILE_HEADER_BYTES || !bytes.subarray(0, MAGIC.length).equals(MAGIC)) return false;
   return bytes.readUInt32LE(FIELDS_BYTES) === crc32(bytes.subarray(0, FIELDS_BYTES));
@@ -172,7 +183,7 @@ function isFileHeader(bytes: Buffer): boolean {
  * exist.
  *
  * @param preallocatedBytes Initial size of a newly created file.
- * @param spare Path of an obsolete journal file to recycle. Its header is overwritten and it is renamed.
+ * @param spare Path of an obsolete journal file to recycle. The file gets a new header and is then renamed.
  */
 export async function createJournalFile(
   fileSystem: FileSystem,

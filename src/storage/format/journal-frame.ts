@@ -101,10 +101,10 @@ export function encodeFrameHeader(target: Buffer, at: number, header: FrameHeade
 }
 
 /**
- * Decodes the frame header at position `at` of `source` into `header`.
+ * Decodes the frame header at position `at` of `source` into `header`. The frame type and kind are not validated;
+ * use `unknownFrame` to check them.
  *
- * @returns Whether a header with a valid CRC for `seed` is at that position. If not, the contents of `header` are
- * unspecified. The type and kind are not validated; use `unknownFrame` for that.
+ * @returns True if the header passes its CRC check with `seed`. If false, the contents of `header` are unspecified.
  */
 export function decodeFrameHeader(source: Buffer, at: number, header: FrameHeader, seed: number): boolean {
   if (at + FRAME_HEADER_BYTES > source.length) return false;
@@ -125,8 +125,8 @@ export function decodeFrameHeader(source: Buffer, at: number, header: FrameHeade
 }
 
 /**
- * Returns the frame's type or kind if this release does not support it, otherwise undefined. The header layout is
- * the same in every version of the file format.
+ * Returns a description of the frame's type or kind if either is unsupported, or undefined otherwise. The header
+ * layout is the same in every version of the file format.
  */
 export function unknownFrame({ type, kind }: Readonly<FrameHeader>): UnsupportedFormat | undefined {
   if (type === FRAME_TYPE.ENTRY) return undefined;
@@ -137,8 +137,9 @@ export function unknownFrame({ type, kind }: Readonly<FrameHeader>): Unsupported
 }
 
 /**
- * Returns false if a frame header cannot start at position `at` of a whole journal file. This check is cheaper than
- * decoding and speeds up searches through arbitrary bytes.
+ * Fast pre-check for a frame header at position `at`. Returns false if no header can start there. `file` must
+ * contain the whole journal file. The check is cheaper than decoding, so it speeds up searches through arbitrary
+ * bytes.
  */
 export function mayBeginFrame(file: Buffer, at: number): boolean {
   if (file[at + 26] === 0) return false;
@@ -147,7 +148,8 @@ export function mayBeginFrame(file: Buffer, at: number): boolean {
 }
 
 /**
- * Returns a view of the payload of the frame at position `at`, or undefined if it is truncated or fails its CRC.
+ * Returns a view of the payload of the frame at position `at`. Returns undefined if the payload is truncated or
+ * fails its CRC check.
  */
 export function checkedPayload(source: Buffer, at: number, header: FrameHeader): Buffer | undefined {
   const start = at + FRAME_HEADER_BYTES;

@@ -34,15 +34,16 @@ import { asLogIndex, type RaftGroupId, type LogIndex } from '../../raft/types.js
 /** Minimum number of .log bytes between regular index entries, like Kafka's `index.interval.bytes`. */
 export const INDEX_INTERVAL_BYTES = 4096;
 /**
- * Minimum size of a run of other groups' frames for which a separate read is cheaper than reading through the run.
+ * Minimum size of a wide gap. A gap is a run of other Raft groups' frames in a hard-linked segment. Skipping a wide
+ * gap with a separate read is cheaper than reading it.
  */
 export const WIDE_GAP_BYTES_MIN = 131_072;
 export const INDEX_ENTRY_BYTES = 26;
 const INDEX_ENTRY_COVERED_BYTES = 22;
-/** Largest timestamp or offset that an index entry can store. Larger values are clamped to it. */
+/** Maximum timestamp or offset in an index entry. Larger values are clamped to this maximum. */
 export const INDEX_ENTRY_VALUE_MAX = 2 ** 48 - 1;
 
-/** Identifies the journal file to which a segment is hard-linked. */
+/** Identifies the journal file that is hard-linked as a segment. */
 export interface LinkedJournalFile {
   readonly sequence: number;
   /** CRC seed of the journal file's frames. */
@@ -56,33 +57,36 @@ export function linkedJournalFile(sequence: number, incarnation: string): Linked
 /** The log compaction progress of a segment. A compacted segment can have gaps where entries were removed. */
 export interface CompactionProgress {
   /**
-   * Log index up to which keys were deduplicated. No record in the segment has the same key as a later record up to
-   * this index. 0 if the log cleaner has not processed the segment.
+   * Last log index that the log cleaner used to deduplicate keys. No record in the segment has a newer record with
+   * the same key at or before this index. 0 if the log cleaner has not processed the segment.
    */
   readonly upTo: LogIndex;
-  /** Time since which all records in the segment have been compacted, in milliseconds since the Unix epoch. */
+  /** Time when the segment became fully compacted, in milliseconds since the Unix epoch. */
   readonly sinceMs: number;
 }
 
-/** The metadata of a segment. Only the segment's writer modifies it, and readers see the current values. */
+/** The metadata of a segment. The writer updates this object in place, so readers always see the current values. */
 export interface Segment {
   readonly number: number;
   readonly first: LogIndex;
   /**
-   * Log index of the last valid entry, including entries that are buffered but not yet written. Readers track
-   * separately how far they can read. Any later entries in the file are ignored.
+   * Log index of the last valid entry, including entries that are buffered but not yet written. Readers track their
+   * own read limit. Any later entries in the file are ignored.
    */
   last: LogIndex;
-  /** Number of bytes written to the .log file. `indexBytes` is the number written to the .index file. */
+  /** Number of bytes written to the .log file. `indexBytes` is the number of bytes written to the .index file. */
   bytes: number;
   indexBytes: number;
   /** The hard-linked journal file, or undefined if the segment has its own file. */
   readonly journal?: LinkedJournalFile | undefined;
-  /** Upper bound on the record timestamps in the segment, in milliseconds. It can come from a truncated record. */
+  /**
+   * Upper bound on the record timestamps in the segment, in milliseconds. The value may come from a record that was
+   * later removed by log truncation.
+   */
   maxTimestampMs: number;
   /** Whether the segment's files are deleted or scheduled for deletion. */
   isRemoved: boolean;
-  /** Log compaction progress, or undefined if the segment has all its entries. */
+  /** Log compaction progress, or undefined if the segment has not been compacted. */
   readonly cleaned?: CompactionProgress | undefined;
 }
 
@@ -139,8 +143,8 @@ export function decodeIndexEntry(bytes: Buffer, at: number, seed: number): Index
 }
 
 /**
- * Returns the position of the next wide gap of other groups' frames, searching from index entry `nth`. Returns
- * `end` if no gap starts before `end`. CRCs are not checked, because a corrupt index entry only costs an extra
+ * Returns the position of the next wide gap (see `WIDE_GAP_BYTES_MIN`), searching from index entry `nth`. Returns
+ * `end` if no gap starts before `end`. CRCs are not checked, because a corrupt index entry only causes an extra
  * read.
  */
 export function nextWideGap(indexEntries: Buffer, nth: number, end: number): number {
@@ -157,7 +161,7 @@ export function nextWideGap(indexEntries: Buffer, nth: number, end: number): num
   return end;
 }
 
-/** Returns the log index up to which all segments of a log have been compacted, or 0 if none have. */
+/** Returns the log index where the compacted part of a log ends, or 0 if the log has not been compacted. */
 export function cleanedIndex(segments: readonly Segment[]): LogIndex {
   let index = Infinity;
   for (const { first, cleaned } of segments) {

@@ -30,7 +30,10 @@ export function encodeSnapshotPayload(snapshot: Snapshot): Buffer {
   return payload;
 }
 
-/** Returns the unsupported format in a snapshot's membership or data, or undefined if both are supported. */
+/**
+ * Checks the formats of a snapshot's membership and data. Returns a description of the unsupported format, or
+ * undefined if there is none.
+ */
 export function unknownSnapshotPayload(
   group: RaftGroupId,
   payload: Buffer,

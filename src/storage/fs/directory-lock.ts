@@ -1,6 +1,6 @@
 /**
- * Locks a data directory with a Unix domain socket that the broker listens on while it runs. The kernel closes the
- * socket when the process exits for any reason, so a crash leaves a stale socket file but never a held lock.
+ * Locks a data directory by listening on a Unix domain socket. The kernel closes the socket when the process exits
+ * for any reason. A crash can leave a stale socket file, but the lock is always released.
  *
  * The lock only excludes processes on the same machine.
  */
@@ -16,7 +16,10 @@ import { BellwetherError } from '../../errors/bellwether-error.js';
  * NUL.
  */
 const SOCKET_PATH_BYTES_MAX = 100;
-/** Maximum number of attempts to bind the socket while other processes create or remove it concurrently. */
+/**
+ * Maximum number of attempts to bind the lock socket. An attempt can fail if another process creates or removes the
+ * socket concurrently.
+ */
 const ATTEMPTS_MAX = 5;
 
 export interface DirectoryLock {
@@ -53,8 +56,8 @@ export async function lockDirectory(directory: string): Promise<DirectoryLock> {
 }
 
 /**
- * Creates the error for a directory that cannot be locked. If another user owns the directory, the error reports
- * the owner, whether or not that user's broker is running.
+ * Creates the error for a directory that cannot be locked. If another user owns the directory, the error message
+ * includes the owner's uid. This does not imply that the owner is running a broker.
  */
 async function lockError(directory: string, cause: unknown): Promise<BellwetherError> {
   const errno = errnoOf(cause);
@@ -76,15 +79,17 @@ async function lockError(directory: string, cause: unknown): Promise<BellwetherE
 /** The location of a directory's lock socket. Call `dispose` when the path is no longer needed. */
 interface SocketLocation {
   readonly path: string;
-  /** Canonical name of the socket, which is the same for every path that leads to the directory. */
+  /** Canonical name of the socket. All paths that resolve to the same directory produce the same name. */
   readonly name: string;
   readonly dispose: () => Promise<void>;
 }
 
 /**
- * Resolves the path of the lock socket. The socket is inside the data directory, because a location that depends on
- * the user or the environment would let two brokers acquire the lock. If the path is too long, Linux reaches it
- * through /proc/self/fd, and other platforms place the socket in /tmp.
+ * Resolves the path of the lock socket. The socket is inside the data directory. A location that depends on the
+ * user or the environment would let two brokers acquire the lock.
+ *
+ * If the path is too long for a socket, it is shortened through /proc/self/fd on Linux. On other platforms, the
+ * socket is created in /tmp instead.
  */
 async function locateSocket(directory: string): Promise<SocketLocation> {
   const real = await fs.realpath(directory);
@@ -120,8 +125,9 @@ async function takeSocket(location: SocketLocation): Promise<Server | undefined>
 }
 
 /**
- * Removes a stale lock socket. Two processes that did this concurrently could remove each other's new socket. On
- * Linux, a guard socket in the abstract namespace, which leaves no file, prevents that race.
+ * Removes a stale lock socket. Without coordination, one process could remove the socket that another process has
+ * just created. On Linux, a guard socket prevents this race. The guard is in the abstract namespace, so it leaves
+ * no file behind.
  *
  * @returns False if another process is currently acquiring the lock.
  */
@@ -142,7 +148,8 @@ function tryListen(path: string): Promise<Server | undefined> {
     const server = createServer((socket) => {
       socket.destroy();
     });
-    // The handler stays registered, because a failed accept also emits an error event, which can be ignored.
+    // Keep the error handler registered after listening starts. A failed accept also emits an error event, which is
+    // safe to ignore.
     server.on('error', (error) => {
       if (errnoOf(error) === 'EADDRINUSE') resolve(undefined);
       else reject(error);
@@ -156,8 +163,8 @@ function tryListen(path: string): Promise<Server | undefined> {
 }
 
 /**
- * Checks whether a process is listening on a socket. ECONNREFUSED proves that the socket is stale, but other
- * errors, such as a full backlog, do not.
+ * Checks whether a process is listening on a socket. ECONNREFUSED proves that the socket is stale. Other errors,
+ * such as a full backlog, can occur on a live socket.
  *
  * @throws EACCES or EPERM if the socket is not accessible.
  */

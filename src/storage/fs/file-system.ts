@@ -17,9 +17,9 @@ export interface StorageFile {
   /** Makes all completed writes durable with fdatasync, which flushes the data and the file size. */
   sync(): Promise<void>;
   /**
-   * Writes `buffers` at `position` and makes them durable before resolving, including the metadata needed to read
-   * them. Other writes are not necessarily flushed. For small writes, this is faster than `write` followed by
-   * `sync`.
+   * Writes `buffers` at `position` with O_DSYNC semantics. When the promise resolves, the data and the metadata
+   * needed to read it are durable. Other writes are not necessarily flushed. For small writes, this method is
+   * faster than `write` followed by `sync`.
    */
   writeSynced(buffers: readonly Uint8Array[], position: number): Promise<void>;
   /**
@@ -51,19 +51,19 @@ export interface FileSystem {
   /** Renames a file and atomically replaces `to`. The change is durable after `syncDirectory`. */
   rename(from: string, to: string): Promise<void>;
   /**
-   * Creates a hard link `name` to the file at `path`. The link is durable after `syncDirectory` on its directory.
-   * Rejects with EEXIST if `name` exists, and also rejects if the file system does not support hard links.
+   * Creates a hard link `name` to the file at `path`. The link is durable after `syncDirectory` on the link's
+   * directory. Rejects with EEXIST if `name` exists. Also rejects if the file system does not support hard links.
    */
   link(path: string, name: string): Promise<void>;
   /** Deletes a file. The change is durable after `syncDirectory`. Rejects with ENOENT if the file is missing. */
   remove(path: string): Promise<void>;
   /** Deletes an empty directory. Rejects with ENOENT if the directory is missing. */
   removeDirectory(directory: string): Promise<void>;
-  /** Fsyncs a directory, which makes file creations, renames and deletions in it durable. */
+  /** Fsyncs a directory. This makes earlier file creations, renames and deletions in the directory durable. */
   syncDirectory(directory: string): Promise<void>;
   /**
-   * Reads from `position` until `into` is full or the file ends. Use this for files that are too numerous to keep
-   * open, such as segments. Rejects with ENOENT if the file is missing.
+   * Reads from `position` until `into` is full or the file ends. The caller needs no open file handle, which suits
+   * large sets of files such as segments. Rejects with ENOENT if the file is missing.
    *
    * @returns The number of bytes read.
    */
@@ -86,8 +86,8 @@ export function parentDirectory(path: string): string {
 }
 
 /**
- * Implements `writeFileDurably`: writes a temporary file in the same directory, fsyncs it, renames it and fsyncs
- * the directory.
+ * Implements `writeFileDurably`. Writes and fsyncs a temporary file in the same directory, renames the file, and
+ * fsyncs the directory.
  */
 export async function replaceFile(
   fileSystem: Pick<FileSystem, 'open' | 'rename' | 'syncDirectory'>,
@@ -149,7 +149,7 @@ export function unwritten(buffers: readonly Uint8Array[], written: number): Uint
   return [];
 }
 
-/** Truncates a file to zero bytes, which frees its disk space without deleting it. */
+/** Truncates a file to zero bytes. This frees disk space without deleting the file. */
 export async function emptyFile(fileSystem: Pick<FileSystem, 'open'>, path: string): Promise<void> {
   const file = await fileSystem.open(path, { create: false });
   try {

@@ -41,16 +41,17 @@ class Semaphore {
 const WRITEV_BUFFERS_MAX = 1024;
 
 /**
- * Maximum number of concurrent disk reads in the process. All file operations share libuv's four threads, and
- * journal writes must not queue behind reads of old records. libuv likewise limits slow I/O to half of its threads.
+ * Maximum number of concurrent disk reads in the process. All file operations share the four threads of the libuv
+ * thread pool. The limit keeps threads available for journal writes while old records are being read. libuv applies
+ * the same limit, half of the pool, to slow I/O.
  */
 const CONCURRENT_READS_MAX = 2;
 const reads = new Semaphore(CONCURRENT_READS_MAX);
 
 /**
- * Platforms on which a write with O_DSYNC is durable when it returns. On macOS the data can remain in the drive's
- * cache. Only F_FULLFSYNC flushes that cache, and libuv uses it for fsync and fdatasync (libuv#1124). Windows has
- * no O_DSYNC.
+ * Platforms where an O_DSYNC write is durable when it returns. macOS is excluded because the data can remain in the
+ * drive's cache. Only F_FULLFSYNC flushes that cache, and libuv uses F_FULLFSYNC for fsync and fdatasync
+ * (libuv#1124). Windows has no O_DSYNC.
  */
 const DSYNC_PLATFORMS: ReadonlySet<NodeJS.Platform> = new Set(['linux']);
 
@@ -66,8 +67,8 @@ function promised<T>(start: (callback: Callback<T>) => void): Promise<T> {
 }
 
 /**
- * A `StorageFile` that uses raw file descriptors and callbacks, because FileHandle costs several times more per
- * call.
+ * A `StorageFile` that uses raw file descriptors and callbacks, because the per-call overhead of FileHandle is
+ * several times higher.
  */
 class NodeStorageFile implements StorageFile {
   readonly #path: string;
@@ -124,7 +125,7 @@ class NodeStorageFile implements StorageFile {
     return reads.run(() => this.readNow(into, position));
   }
 
-  /** Reads without acquiring a permit from the read semaphore. The caller must already hold one. */
+  /** Reads without acquiring the read semaphore. The caller must already hold a permit. */
   readNow(into: Uint8Array, position: number): Promise<number> {
     return this.#call((done) => {
       fs.read(this.#fd, into, 0, into.length, position, done);

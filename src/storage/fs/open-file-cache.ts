@@ -1,11 +1,11 @@
-/**
- * Caches open files for repeated reads, because opening and closing a file takes longer than reading one chunk of
- * it.
- */
+/** Caches open file handles for repeated reads. Opening and closing a file takes longer than reading one chunk. */
 
 /** Maximum number of open files in the cache. The least recently used file is closed first. */
 const FILES_MAX = 64;
-/** Idle time after which a cached file is closed. A deleted file occupies disk space until it is closed. */
+/**
+ * Idle timeout of a cached file handle. Handles are closed promptly because a deleted file occupies disk space
+ * while it is open.
+ */
 const IDLE_MS = 1_000;
 
 interface ReadFile {
@@ -63,7 +63,10 @@ export class OpenFileCache<F extends ReadFile> {
     return opened;
   }
 
-  /** Closes an evicted file if it has no readers. Otherwise the last reader closes it. */
+  /**
+   * Closes an evicted file if it has no reads in progress. Otherwise the file is closed when the last read
+   * completes.
+   */
   #closeIfUnused({ file, readers, idle }: Opened<F>): void {
     clearTimeout(idle);
     if (readers > 0) return;

@@ -18,10 +18,10 @@ export function storageFailed(operation: string, path: string, cause: unknown): 
 }
 
 /**
- * Returns whether a write failed because the disk is full or the disk quota is exceeded, and can be retried.
+ * Returns whether an error is a retryable out-of-space error, caused by a full disk or an exceeded disk quota.
  *
- * A failed fsync is never retryable, because it is unknown which of the pages were written (fsyncgate). A failed
- * O_DSYNC write is retryable, because it covers only its own data and the retry rewrites all of it.
+ * A failed fsync is never retryable, because it is unknown which pages were written (fsyncgate). A failed O_DSYNC
+ * write is retryable, because it flushes only its own data and the retry rewrites all of that data.
  */
 export function isOutOfSpace({ reason, metadata }: BellwetherError): boolean {
   const { operation, errno } = metadata;
@@ -37,7 +37,7 @@ export function storageCorrupt(path: string, positionBytes: number, what: string
 }
 
 /**
- * Creates a STORAGE_CORRUPT error for a journal whose tail is missing, which means that the broker has lost votes
+ * Creates a STORAGE_CORRUPT error for a journal with a missing tail. In this case, the broker has lost Raft votes
  * or acknowledged entries.
  */
 export function journalTailMissing(path: string, positionBytes: number, what: string): BellwetherError {
@@ -46,16 +46,16 @@ export function journalTailMissing(path: string, positionBytes: number, what: st
 }
 
 /**
- * Returns whether an error was created by `journalTailMissing`. The broker must then be treated as having lost its
- * disk.
+ * Returns whether an error was created by `journalTailMissing`. Such an error must be handled like the loss of the
+ * broker's disk.
  */
 export function isJournalTailMissing(error: unknown): error is BellwetherError {
   return error instanceof BellwetherError && error.metadata['missing'] === 'end';
 }
 
 /**
- * Creates a DATA_DIRECTORY_UNUSABLE error for data in an unsupported format. The data is valid for the release that
- * wrote it, so it is neither reported as corrupt nor truncated.
+ * Creates a DATA_DIRECTORY_UNUSABLE error for data in an unsupported format. Another release wrote the data and can
+ * still read it, so the data must not be truncated or reported as corrupt.
  */
 export function unsupportedFormatError(
   path: string,

@@ -1,7 +1,7 @@
 /**
- * Updates the end mark (end-mark.ts), which records how far the journal is durable. The mark is written immediately
- * after preallocation extends a journal file, and otherwise at most once per second. Only the first write to a new
- * journal file waits for it.
+ * Updates the end mark (end-mark.ts), which records the durable end position of the journal. The end mark is
+ * written immediately after preallocation extends a journal file. Other updates happen at most once per second.
+ * Journal writes do not wait for the end mark, except for the first write to a new file.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 
@@ -79,7 +79,8 @@ export class EndMarkWriter {
 
   /** Reports the journal's new durable end and schedules an end mark update. */
   reached(mark: EndMark): void {
-    // Large write batches extend the file every time without preallocation, so they wait for the periodic update.
+    // Update immediately only after preallocation. Every large write batch extends the file without preallocating,
+    // and that growth is left to the periodic update.
     const isStep = mark.sizeBytes > this.#wanted.sizeBytes && mark.sizeBytes > mark.end;
     this.#wanted = mark;
     if (isStep || !this.#isPausing) this.#writeSoon();
@@ -127,7 +128,7 @@ export class EndMarkWriter {
       try {
         await this.#put(this.#wanted);
       } catch (error) {
-        // A full disk only delays the end mark. It does not stop the journal.
+        // A full disk is not fatal here. It only delays the end mark update.
         if (!(error instanceof BellwetherError) || !isOutOfSpace(error)) throw error;
       }
     });
@@ -141,7 +142,7 @@ export class EndMarkWriter {
     const { block, at } = encodeEndMark({ ...mark, number }, incarnation);
     const file = this.#file;
     if (file === undefined) {
-      // Create the file with the end mark in its block and the other block zeroed.
+      // Create the file with two blocks: one holds the end mark and the other is zero-filled.
       const whole = Buffer.alloc(2 * block.length);
       block.copy(whole, at);
       await attempt('write', this.#path, () => fileSystem.writeFileDurably(this.#path, whole));

@@ -1,4 +1,7 @@
-/** Opens an existing journal: the checkpoint, the segments that it lists, and the journal files that follow it. */
+/**
+ * Opens an existing journal. Loads the checkpoint, the segments listed in the checkpoint, and the journal files
+ * written after the checkpoint.
+ */
 import { Ballast } from '../space/ballast.js';
 import { type CheckpointLocation, readCheckpoint } from '../segments/checkpoint.js';
 import { verifyJournalEnd, readEndMark } from '../format/end-mark.js';
@@ -27,8 +30,8 @@ import { asLogIndex, type RaftGroupId } from '../../raft/types.js';
 const MEBIBYTE = 1024 * 1024;
 const DEFAULT_FILE_BYTES = 64 * MEBIBYTE;
 /**
- * Default preallocation step. A step of 4 MiB doubles the kernel's cost per fsync, because the zeros share large
- * folios.
+ * Default preallocation increment. With a 4 MiB increment, the page cache holds the zeros in large folios, which
+ * doubles the kernel's cost per fsync.
  */
 const DEFAULT_PREALLOCATE_BYTES = MEBIBYTE;
 /**
@@ -37,7 +40,8 @@ const DEFAULT_PREALLOCATE_BYTES = MEBIBYTE;
  */
 const FILE_BYTES_MAX = 1024 * MEBIBYTE;
 /**
- * Upper limit on the segment size. Positions in the index must fit in 32 bits even when the last entry exceeds it.
+ * Upper limit on the segment size. Positions in the index must fit in 32 bits even when the last entry extends past
+ * this limit.
  */
 const SEGMENT_BYTES_MAX = 2048 * MEBIBYTE;
 
@@ -122,21 +126,21 @@ export async function openFiles(
 function checkSizes(fileBytes: number, segmentBytesMax: number, preallocateBytes: number): void {
   invariant(
     fileBytes > FILE_HEADER_BYTES && fileBytes <= FILE_BYTES_MAX,
-    'the journal file size must be within its limits',
+    'the journal file size must be within the supported range',
   );
   invariant(
     segmentBytesMax > 0 && segmentBytesMax <= SEGMENT_BYTES_MAX,
-    'the segment size must be within its limits',
+    'the segment size must be within the supported range',
   );
   invariant(
     preallocateBytes > 0 && preallocateBytes <= fileBytes,
-    'the preallocation step must be within its limits',
+    'the preallocation increment must be within the supported range',
   );
 }
 
 /**
- * Raises each group's commit index to the index of its checkpointed state. Applied entries are known to be
- * committed, even if the commit index stored in the journal is lower.
+ * Advances each Raft group's commit index to the last applied index in the checkpoint. Applied entries are always
+ * committed, even if the journal stores a lower commit index.
  */
 function raiseCommits({ groups }: RecoveredJournal, { directory }: CheckpointLocation): void {
   for (const [group, found] of groups) {
@@ -154,10 +158,10 @@ function raiseCommits({ groups }: RecoveredJournal, { directory }: CheckpointLoc
 }
 
 /**
- * Finds segment files that the checkpoint does not list. They come from an interrupted write or were about to be
- * deleted.
+ * Finds orphaned segment files, which are not listed in the checkpoint. An interrupted write or an interrupted
+ * deletion can leave such files.
  *
- * @throws STORAGE_CORRUPT if a file that the checkpoint lists is missing.
+ * @throws STORAGE_CORRUPT if a file listed in the checkpoint is missing.
  */
 async function findOrphanedSegments(
   place: CheckpointLocation,
@@ -190,7 +194,10 @@ async function findOrphanedSegments(
   return { remove };
 }
 
-/** Deletes the journal files that precede the checkpoint, and temporary files from an interrupted file creation. */
+/**
+ * Deletes the journal files that precede the checkpoint. Also deletes temporary files left by an interrupted file
+ * creation.
+ */
 async function removeEarlierFiles(place: CheckpointLocation, first: number): Promise<void> {
   const { fileSystem, directory } = place;
   const sequences = await listJournalFiles(fileSystem, directory);

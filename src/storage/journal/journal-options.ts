@@ -18,44 +18,52 @@ export interface JournalOptions {
   /** UUID of the data directory. Files with a different incarnation are rejected. */
   readonly incarnation: string;
   /**
-   * Validator that rejects entries and snapshots in unsupported formats during recovery. By default they are not
-   * checked.
+   * Validator that rejects entries and snapshots in unsupported formats during recovery. If omitted, formats are
+   * not checked.
    */
   readonly formatValidator?: FormatValidator;
-  /** Size at which the journal rolls to a new file. The last write batch can exceed it. Defaults to 64 MiB. */
+  /**
+   * Target size of a journal file. The journal rolls to a new file after a write batch reaches or exceeds this
+   * size. Defaults to 64 MiB.
+   */
   readonly fileBytes?: number;
   /** Upper limit on the segment size, regardless of the size configured for a Raft group. Defaults to 2 GiB. */
   readonly segmentBytes?: number;
   /**
-   * Number of full journal files copied into segments between checkpoints. A restart replays these files. Defaults
-   * to 2.
+   * Checkpoint interval, measured in full journal files copied into segments. A restart replays the files copied
+   * since the last checkpoint. Defaults to 2.
    */
   readonly checkpointFiles?: number;
-  /** Increment in which a journal file is preallocated with zeros. Defaults to 1 MiB. */
+  /** Number of zero bytes to preallocate in a journal file at a time. Defaults to 1 MiB. */
   readonly preallocateBytes?: number;
   /**
-   * Size of the payload cache that all Raft groups share. Large payloads are weighted more heavily. Defaults to 64
-   * MiB.
+   * Capacity of the payload cache that all Raft groups share. A large payload counts as a multiple of its size.
+   * Defaults to 64 MiB.
    */
   readonly cacheBytes?: number;
   /**
-   * Size of the `ballast` file next to the journal directory, which reserves disk space. Defaults to 0 (disabled).
+   * Disk space to reserve in the `ballast` file, which is stored next to the journal directory. Defaults to 0
+   * (disabled).
    */
   readonly ballastBytes?: number;
-  /** Resolves when a write that failed on a full disk should be retried. Defaults to a delay of 250 ms. */
+  /** Backoff function for retrying a write that failed because the disk is full. Defaults to a delay of 250 ms. */
   readonly roomRetry?: () => Promise<void>;
   /** Resolves when the next update of the journal's end mark is due. Defaults to a delay of one second. */
   readonly markPause?: () => Promise<void>;
   /** Optional hook that measures the latency of journal writes. */
   readonly timeWrite?: TimeWrite | undefined;
-  /** Maximum bytes submitted but not yet durable. Exceeding it is an invariant violation. Defaults to 512 MiB. */
+  /**
+   * Maximum number of bytes that may be submitted but not yet durable. Exceeding the limit is an invariant
+   * violation. Defaults to 512 MiB.
+   */
   readonly pendingBytesMax?: number;
 }
 
 /** Callbacks of the journal. They are called asynchronously, never from within `submit`. */
 export interface JournalListener {
   /**
-   * Called when all submissions up to `sequence` are durable. Sequence numbers increase, but some can be skipped.
+   * Called when all submissions up to `sequence` are durable. `sequence` increases with each call, and one call can
+   * cover several submissions.
    */
   onDurable(sequence: number): void;
   /** Called at most once, after a fatal storage error. No further submissions become durable. */

@@ -42,7 +42,7 @@ export interface RecoveredJournal {
   finishRecovery(): Promise<JournalEnd>;
 }
 
-/** The end of the previous journal file, which the header of the next file must match. */
+/** The end position of the previous journal file. The header of the next file must record the same values. */
 interface FileBoundary {
   /** The previous file, or undefined if the values come from the checkpoint. */
   readonly file: JournalFile | undefined;
@@ -98,8 +98,8 @@ export async function recoverJournal(
 }
 
 /**
- * Replays a journal file that is not the last. Such a file was completely fsynced, so the caller verifies the
- * returned end position against the header of the next file.
+ * Replays a journal file other than the last file. Such a file was completely fsynced and cannot have a torn write.
+ * The caller verifies the returned end position against the header of the next file.
  */
 async function recoverEarlierFile(
   options: WriterOptions,
@@ -123,7 +123,8 @@ async function recoverLastFile(
   replay: JournalReplay,
 ): Promise<Pick<RecoveredJournal, 'recoveredEnd' | 'finishRecovery'>> {
   const { file, bytes } = await openAndRead(options, sequence, files);
-  // A journal file is renamed into place only after its header is durable, so a shorter file has lost data.
+  // A journal file is renamed into place only after its header is durable. A file shorter than the header has
+  // therefore lost data.
   if (bytes.length < FILE_HEADER_BYTES)
     throw journalTailMissing(file.path, bytes.length, 'the file is truncated');
   const header = checkedHeader(options, file, bytes, boundary);
@@ -133,7 +134,7 @@ async function recoverLastFile(
     throw storageCorrupt(
       file.path,
       scan.end,
-      `an invalid frame precedes a later write at byte ${laterBatchAt}`,
+      `the frame is invalid, but a later write batch exists at byte ${laterBatchAt}`,
     );
   }
   const finishRecovery = async (): Promise<JournalEnd> => {
@@ -147,12 +148,12 @@ async function recoverLastFile(
 /**
  * Makes the recovered contents of the last journal file durable and erases the headers of a torn write.
  *
- * - The last write batch, or the file header if there is no batch, is rewritten. If the process was killed before
- *   an fsync, the data may exist only in the page cache. After a failed fsync the kernel marks those pages clean,
- *   so another fsync alone would do nothing.
- * - A torn write batch is zeroed up to its last header, so that it is never mistaken for valid frames later.
- * - Padding that the crash removed after the last payload is restored, so that the file covers all its frames.
- * - The last bytes of the file are also rewritten, because the file size may not be durable either.
+ * - Rewrites the last write batch, or the file header if there is no batch. If the process was killed before an
+ *   fsync, that data may exist only in the page cache. Another fsync is not enough, because the kernel marks dirty
+ *   pages as clean after a failed fsync.
+ * - Zeroes a torn write batch up to its last header, so that a later scan cannot mistake it for valid frames.
+ * - Restores any padding lost after the last payload, so that the last frame is complete.
+ * - Rewrites the last bytes of the file, because the file size may not be durable.
  */
 async function repairTail(
   options: WriterOptions,
@@ -235,7 +236,7 @@ function checkedHeader(
     throw storageCorrupt(
       boundary?.file?.path ?? file.path,
       boundary?.end ?? 0,
-      `frames are missing up to byte ${header.previousEnd}`,
+      `frames are missing: the file should have valid frames up to byte ${header.previousEnd}`,
     );
   }
   return header;
@@ -248,8 +249,8 @@ function replayFile(file: JournalFile, bytes: Buffer, header: FileHeader, replay
 }
 
 /**
- * Returns whether the directory contains a journal that may hold data. A journal is empty only if it has no files,
- * or has only the first file with nothing after the header.
+ * Returns whether the directory contains a journal that may hold data. Returns false if there are no journal files,
+ * or if only the first file exists and it contains only a header.
  */
 export async function journalHoldsFrames(fileSystem: FileSystem, directory: string): Promise<boolean> {
   const sequences = await listJournalFiles(fileSystem, directory);

@@ -1,4 +1,7 @@
-/** Rebuilds each Raft group's hard state and log by replaying the journal's frames in order. */
+/**
+ * Replays the journal's frames in order to rebuild each Raft group's log and hard state (term, vote and commit
+ * index).
+ */
 import { InvariantError } from '../../base/invariant.js';
 import {
   asRaftGroupId,
@@ -46,10 +49,10 @@ export class JournalReplay {
   }
 
   /**
-   * Applies one frame whose checksums are valid.
+   * Applies one frame that has passed its CRC checks.
    *
-   * @throws STORAGE_CORRUPT if the frame is inconsistent with the earlier frames. `Journal.submit` never writes
-   * such a frame, so data is missing or comes from another journal.
+   * @throws STORAGE_CORRUPT if the frame is inconsistent with the earlier frames. `Journal.submit` never writes an
+   * inconsistent frame, so data is either missing or from another journal.
    * @throws DATA_DIRECTORY_UNUSABLE if the payload has an unsupported format.
    */
   apply(file: JournalFile, header: Readonly<FrameHeader>, payload: Buffer, position: number): void {

@@ -1,9 +1,9 @@
 /**
- * Appends write batches to the journal, one at a time. It encodes frames, rolls to new files, preallocates space
- * and fsyncs. Ordering and failure handling are in journal.ts.
+ * Appends write batches to the journal, one at a time. The writer encodes frames, rolls to new files, preallocates
+ * space and calls fsync. Ordering and failure handling are in journal.ts.
  *
- * Recovery depends on this invariant: a write batch is written only after all earlier data, including the creation
- * of its file, is durable.
+ * Recovery depends on this invariant: a write batch is written only after its file and all earlier data are
+ * durable.
  */
 import type { EndMark } from '../format/end-mark.js';
 import type { EndMarkWriter } from './end-mark-writer.js';
@@ -17,25 +17,29 @@ import { attempt } from '../fs/storage-errors.js';
 import type { Entry, RaftGroupId, HardState, LogIndex, Term } from '../../raft/types.js';
 
 /**
- * Fraction of `preallocateBytes` at which a write batch is considered large. No space is preallocated after a large
+ * Minimum size of a large write batch, as a fraction of `preallocateBytes`. No space is preallocated after a large
  * batch.
  */
 const LARGE_BATCH_FRACTION = 1 / 4;
 
 /**
- * Maximum size of a write batch that is written and synced in one call. Its buffers must also fit in a single
- * writev.
+ * Maximum size of a write batch for using `writeSynced` instead of a separate write and fsync. The batch's buffers
+ * must also fit in a single writev call.
  */
 const SYNCED_WRITE_BYTES_MAX = 65_536;
 const SYNCED_WRITE_BUFFERS_MAX = 512;
 
 /**
- * Page size of the operating system's page cache. A partial write to an uncached page must first read that page
- * from disk, and would queue behind other reads. Journal writes therefore pad their last page with zeros.
+ * Page size of the operating system's page cache. Journal writes pad their last page with zeros to avoid a
+ * read-modify-write. A partial write to an uncached page must first read the page from disk, and that read can
+ * queue behind other reads.
  */
 const PAGE_BYTES = 4096;
 
-/** A validated journal write. For entries, it includes the slots that receive each entry's file position. */
+/**
+ * A validated journal write. A write of entries includes their `EntrySlot` objects, where the writer stores each
+ * entry's file position.
+ */
 export type PlannedWrite =
   | { readonly kind: 'hardState'; readonly group: RaftGroupId; readonly state: HardState }
   | {
@@ -58,16 +62,16 @@ export interface WriterOptions {
   readonly fileSystem: FileSystem;
   readonly directory: string;
   readonly incarnation: string;
-  /** Size at which the journal rolls to a new file. */
+  /** Target size of a journal file. The journal rolls to a new file after reaching this size. */
   readonly fileBytes: number;
-  /** Increment in which a journal file is preallocated with zeros. */
+  /** Number of zero bytes to preallocate in a journal file at a time. */
   readonly preallocateBytes: number;
   /** Obsolete journal files that can be recycled. */
   readonly spares: SpareFiles;
   readonly timeWrite?: TimeWrite | undefined;
 }
 
-/** The position at which the next write batch is appended to the journal. */
+/** The append position of the journal, where the next write batch starts. */
 export interface JournalEnd {
   readonly file: JournalFile;
   /** File position after the last frame. */
@@ -87,7 +91,8 @@ export class JournalWriter {
   #allocatedBytes: number;
   #nextBatch: number;
   /**
-   * Whether the last write had enough disk space. If not, preallocation is skipped so that the data itself may fit.
+   * Whether the last write had enough disk space. After a disk-full error, preallocation is skipped to leave space
+   * for the data.
    */
   #hadSpace = true;
   #isRollRequested = false;
@@ -96,7 +101,7 @@ export class JournalWriter {
 
   /**
    * @param files All open journal files. The writer appends new files to this array.
-   * @param marker The end mark writer, which is notified of each durable write.
+   * @param marker The end mark writer. It is notified after each durable write.
    */
   constructor(options: WriterOptions, files: JournalFile[], end: JournalEnd, marker: EndMarkWriter) {
     this.#options = options;
@@ -109,17 +114,16 @@ export class JournalWriter {
   }
 
   /**
-   * Writes frames and makes them durable. Calls must not overlap. If the disk is full, the same frames can be
-   * retried at the same position, because the failed attempt has no effect. After any other error, the writer must
-   * not be used.
+   * Writes frames and makes them durable. Calls must not overlap. After a disk-full error, the caller can retry the
+   * same frames, and they are written at the same position. After any other error, the writer must not be used.
    *
-   * @param frameCount Number of frames in `writes`. May be 0 to only roll to a new file.
+   * @param frameCount Number of frames in `writes`. Pass 0 to roll to a new file without writing frames.
    * @throws STORAGE_FAILED, with the file and errno.
    */
   async write(writes: readonly PlannedWrite[], frameCount: number): Promise<void> {
     try {
-      // Overwrite a partial batch before rolling, because a file's frames must end where the next file's header
-      // says.
+      // Do not roll until a partial batch has been overwritten. A file's frames must end at the position recorded
+      // in the next file's header.
       const mayRoll = this.#isRollRequested && !this.#hasPartialBatch;
       if (mayRoll || this.#position >= this.#options.fileBytes) await this.#roll();
       if (frameCount > 0) await this.#append(writes, frameCount);
@@ -131,8 +135,8 @@ export class JournalWriter {
   }
 
   /**
-   * Requests a roll at the next write, so that the current file can be copied and deleted. Has no effect on an
-   * empty file.
+   * Makes the next write roll to a new journal file, so that the current file can be copied into segments and
+   * deleted. Has no effect if the current file is empty.
    */
   requestRoll(): void {
     this.#isRollRequested = this.#position > FILE_HEADER_BYTES;
@@ -160,9 +164,11 @@ export class JournalWriter {
   }
 
   /**
-   * Returns how many zero bytes to preallocate after a write batch that extends the file, so that later fsyncs do
-   * not have to update the file size. Returns 0 for a large batch, for which the size update is relatively cheap
-   * and preallocation would double the bytes written.
+   * Returns the number of zero bytes to preallocate after a write batch that extends the file. With preallocation,
+   * later fsyncs do not have to update the file size.
+   *
+   * Returns 0 for a large batch. The file size update is cheap relative to a large batch, and preallocation would
+   * double the bytes written.
    */
   #bytesToPreallocate(start: number, end: number): number {
     const { fileBytes, preallocateBytes } = this.#options;
@@ -204,11 +210,11 @@ export class JournalWriter {
 }
 
 /**
- * Writes a batch and makes it durable. A small batch uses one synced write, which saves a thread pool round trip. A
+ * Writes a batch and makes it durable. A small batch uses `writeSynced`, which saves a thread pool round trip. A
  * large batch is faster with a separate write and fdatasync.
  *
- * A synced write that fails on a full disk can be retried, because the retry rewrites the whole batch. A failed
- * fdatasync must never be retried (B10).
+ * If `writeSynced` fails because the disk is full, it can be retried, because the retry rewrites the whole batch. A
+ * failed fdatasync must never be retried (B10).
  */
 async function writeDurably(
   { path, storage }: JournalFile,

@@ -2,9 +2,9 @@
  * The journal is the write-ahead log that all Raft groups on a broker share. It is an append-only sequence of files
  * that stores terms, votes and entries in submission order.
  *
- * The journal uses group commit. One write and fdatasync is in progress at a time, and all submissions that arrive
- * meanwhile form the next write batch. After a crash, the journal contains a prefix of the submissions that
- * includes everything reported as durable.
+ * The journal uses group commit. Only one write batch is written and fsynced at a time. Submissions that arrive
+ * during that write form the next batch. After a crash, the journal contains a prefix of the submissions. That
+ * prefix includes every submission that was reported as durable.
  */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { invariant } from '../../base/invariant.js';
@@ -35,15 +35,18 @@ const MEBIBYTE = 1024 * 1024;
 const DEFAULT_CHECKPOINT_FILES = 2;
 const DEFAULT_CACHE_BYTES = 64 * MEBIBYTE;
 const DEFAULT_PENDING_BYTES_MAX = 512 * MEBIBYTE;
-/** Maximum size of a write batch. A batch always contains at least one submission, even if that is larger. */
+/** Maximum size of a write batch. A single submission that exceeds this size is written as its own batch. */
 const BATCH_BYTES_MAX = 16 * MEBIBYTE;
 
 /**
- * One update to persist in the journal. The journal does not copy it, so it must not be modified after submission.
+ * One update to persist in the journal. The journal keeps a reference to the update, so the caller must not modify
+ * it after submission.
  */
 export type JournalWrite =
   | { readonly kind: 'hardState'; readonly group: RaftGroupId; readonly state: HardState }
-  /** Contiguous entries, which replace any entries of the group at or after `entries[0].index`. */
+  /**
+   * Appends contiguous entries. Existing entries of the Raft group at or after `entries[0].index` are overwritten.
+   */
   | { readonly kind: 'entries'; readonly group: RaftGroupId; readonly entries: readonly Entry[] }
   /**
    * A snapshot that becomes the start of the group's log. See `GroupLog.install` for which entries are retained.
@@ -73,15 +76,15 @@ export class Journal {
   readonly #groups = new Map<RaftGroupId, SubmittedGroup>();
   #listener: JournalListener | undefined;
   #queue: Submission[] = [];
-  /** Bytes in the queue and in the write in progress. */
+  /** Total bytes that are queued or currently being written. */
   #pendingBytes = 0;
   #submittedSequence = 0;
   #durableSequence = 0;
   /** Promise of the write loop, or undefined if the loop is idle. */
   #writing: Promise<void> | undefined;
   /**
-   * The fatal error, which is never cleared. A retried fsync can report success for pages that the kernel dropped
-   * (B10).
+   * The fatal storage error, if any. It is never cleared, because a retried fsync can report success even though
+   * the kernel dropped the dirty pages (B10).
    */
   #failure: BellwetherError | undefined;
   #closed = false;
@@ -167,7 +170,7 @@ export class Journal {
     return { journal, groups: opened.groups };
   }
 
-  /** Highest sequence number up to which all submissions are durable. Initially 0. */
+  /** Sequence number of the last durable submission. All earlier submissions are also durable. Initially 0. */
   get durableSequence(): number {
     return this.#durableSequence;
   }
@@ -177,17 +180,23 @@ export class Journal {
     return this.#pendingBytes;
   }
 
-  /** Whether a write is waiting for disk space, or has had to wait since the last call of `reportFreeSpace`. */
+  /**
+   * Whether the disk is full. True if a write is waiting for disk space, or if any write has waited since the last
+   * call to `reportFreeSpace`.
+   */
   get isFull(): boolean {
     return this.#diskFullRetry.isFull;
   }
 
-  /** Number of bytes by which the ballast file is below its full size. */
+  /** The target size of the ballast file minus its current size, in bytes. */
   get ballastMissing(): number {
     return this.#ballast.missingBytes;
   }
 
-  /** Total size of replaced segments, which are deleted after the next checkpoint. */
+  /**
+   * Total size of the segments that were replaced by rewrites. These segments are deleted after the next
+   * checkpoint.
+   */
   get replacedBytes(): number {
     return this.#replacer.replacedBytes;
   }
@@ -212,11 +221,12 @@ export class Journal {
   }
 
   /**
-   * Queues writes after all earlier submissions. A group's term must be submitted before any entries or snapshot of
-   * that term. Entries and snapshots must first be added to the group's `GroupLog`, in the order in which they are
-   * submitted.
+   * Queues writes after all earlier submissions. A Raft group's term must be submitted before any entry or snapshot
+   * with that term. Add entries and snapshots to the group's `GroupLog` first, and then submit them in the same
+   * order.
    *
-   * Callers must limit the bytes that are not yet durable. Exceeding `pendingBytesMax` is an invariant violation.
+   * Callers must apply backpressure to limit the bytes that are not yet durable. Exceeding `pendingBytesMax` is an
+   * invariant violation.
    *
    * @returns The sequence number of the submission. Sequence numbers start at 1 and are consecutive.
    * @throws The error passed to `onFailed`, if the journal has failed.
@@ -249,8 +259,8 @@ export class Journal {
   }
 
   /**
-   * Reports the free disk space in bytes if it is low, or undefined if it is sufficient. The journal deletes
-   * obsolete files sooner when space is low.
+   * Notifies the journal of the free disk space. Pass the number of free bytes if space is low, and undefined
+   * otherwise. The journal deletes obsolete files sooner when space is low.
    */
   reportFreeSpace(freeBytes: number | undefined): void {
     this.#diskFullRetry.freeSpaceChecked();
@@ -258,7 +268,8 @@ export class Journal {
   }
 
   /**
-   * Grows the ballast file by one step, up to its full size. Call this only when there is enough free disk space.
+   * Grows the ballast file by one increment, up to its target size. Call this only when there is enough free disk
+   * space.
    */
   growBallast(): void {
     if (this.#failure !== undefined || this.#closed) return;
@@ -269,8 +280,8 @@ export class Journal {
   }
 
   /**
-   * Rolls to a new journal file so that the current file can be copied into segments and the space of deleted
-   * records reclaimed. Use this when the disk is nearly full.
+   * Rolls to a new journal file, so that the current file can be copied into segments and deleted. This reclaims
+   * the disk space of deleted records. Call this when the disk is nearly full.
    */
   reclaimSpace(): void {
     if (this.#failure !== undefined || this.#closed) return;
@@ -306,7 +317,9 @@ export class Journal {
     return { write, bytes: FRAME_HEADER_BYTES, frameCount: 1 };
   }
 
-  /** Runs the journal's only write loop, which writes batches until the queue is empty or the disk fails. */
+  /**
+   * Runs the journal's single write loop. The loop writes batches until the queue is empty or a disk error occurs.
+   */
   async #writeQueue(): Promise<void> {
     // Yield once so that other submissions from the same event loop iteration join the first write batch.
     await Promise.resolve();
@@ -356,8 +369,8 @@ export class Journal {
   }
 
   /**
-   * Stops the journal after a fatal error. The listener is notified in a microtask, because a failed read calls
-   * this method in the middle of its caller's work.
+   * Stops the journal after a fatal error. The listener is notified in a microtask to avoid reentrancy, because a
+   * failed read calls this method synchronously.
    */
   #fail(error: BellwetherError): void {
     if (this.#failure !== undefined) return;

@@ -1,9 +1,9 @@
 /**
- * Background task that copies or hard-links full journal files into segments. Periodically it fsyncs the segments,
- * writes a checkpoint and deletes the journal files that the checkpoint covers.
+ * The sealer is a background task that copies or hard-links full journal files into segments. It periodically
+ * fsyncs the segments, writes a checkpoint and deletes the journal files that the checkpoint covers.
  *
- * The sealer runs one small I/O operation at a time. It therefore delays pending acknowledgements by at most one
- * disk operation and a short slice of the event loop.
+ * The sealer runs one small I/O operation at a time. It can delay an acknowledgement by at most one disk operation
+ * plus a short time on the event loop.
  */
 import type { Ballast } from '../space/ballast.js';
 import { type CheckpointLocation, writeCheckpoint } from '../segments/checkpoint.js';
@@ -29,29 +29,39 @@ import { asRaftGroupId, type RaftGroupId } from '../../raft/types.js';
 /** Size of each read from a journal file. */
 const WINDOW_BYTES = 1_048_576;
 /**
- * Read size after skipping at least `SKIPPED_BYTES_MIN` of a frame in a hard-linked file. The next frame is
- * probably large too, and only its headers are needed.
+ * Read size to use after skipping `SKIPPED_BYTES_MIN` or more payload bytes in a hard-linked file. The next frame
+ * is probably also large, and only its headers need to be read.
  */
 const SKIP_WINDOW_BYTES = 4_096;
 const SKIPPED_BYTES_MIN = 65_536;
-/** Maximum number of frames processed in one event loop iteration, which takes a few milliseconds. */
+/**
+ * Maximum number of frames to process per event loop iteration. Processing this many frames takes a few
+ * milliseconds.
+ */
 const FRAMES_PER_ITERATION_MAX = 1_024;
 /**
- * Maximum number of full journal files waiting to be copied before journal writes are throttled to the copy rate.
+ * Maximum backlog of full journal files waiting to be copied. Above this limit, journal writes are throttled to the
+ * copy rate.
  */
 const BACKLOG_FILES_MAX = 4;
 /**
- * Bytes buffered before they are written to segments. A larger buffer gives fewer, larger writes with many Raft
- * groups.
+ * Maximum number of bytes to buffer before writing to segments. With many Raft groups, a larger buffer results in
+ * fewer and larger writes.
  */
 const BUFFERED_BYTES_MAX = 8_388_608;
-/** Total size of replaced segments at which a checkpoint is written after only one copied journal file. */
+/**
+ * Threshold for an early checkpoint. When the replaced segments reach this total size, a checkpoint is written as
+ * soon as one journal file has been copied.
+ */
 const REPLACED_BYTES_MAX = 67_108_864;
-/** Number of journal writes between copy attempts while the disk is full. */
+/** Number of journal writes to wait before retrying a copy that failed because the disk is full. */
 const RETRY_AFTER_WRITES = 64;
 
 export interface SealerOptions extends CheckpointLocation {
-  /** Number of journal files copied between checkpoints. A restart replays these files. */
+  /**
+   * Checkpoint interval, measured in copied journal files. A restart replays the files copied since the last
+   * checkpoint.
+   */
   readonly checkpointFiles: number;
   readonly ballast: Ballast;
   readonly spares: SpareFiles;
@@ -59,13 +69,14 @@ export interface SealerOptions extends CheckpointLocation {
 }
 
 export interface SealerEvents {
-  /** Called when the entries of `groups` in journal files up to `sequence` have been stored in segments. */
+  /** Called when the journal files up to `sequence` have been copied into the segments of `groups`. */
   copied(sequence: number, groups: Iterable<StoredGroup>): void;
   /**
-   * Returns the payload bytes of live entries that are stored only in `file`, excluding the groups in `without`.
+   * Returns the number of payload bytes to copy from `file`. Counts the live entries that are stored only in that
+   * file. Raft groups in `without` are excluded.
    */
   wantedBytes(file: JournalFile, without: ReadonlySet<RaftGroupId>): number;
-  /** Returns the Raft groups that own enough of a journal file to hard-link it as a segment. */
+  /** Returns the Raft groups whose entries fill enough of a journal file to hard-link the file as a segment. */
   linkingGroups(file: JournalFile): ReadonlySet<RaftGroupId>;
   /** Returns the state of a Raft group's state machine, or undefined if it is currently unavailable. */
   machineState(group: RaftGroupId): MachineState | undefined;
@@ -80,24 +91,27 @@ export class Sealer {
   readonly #space: CopySpaceBudget;
   /** Open journal files, oldest first. The last one is the active file. */
   readonly #files: JournalFile[];
-  /** Sequence number of the next journal file to copy. `#position` is the progress within that file. */
+  /** Sequence number of the next journal file to copy. `#position` is the current read position in that file. */
   #sequence: number;
   #position = FILE_HEADER_BYTES;
   /** End position of the most recently copied journal file. */
   #lastSeal: Seal | undefined;
   #copiedFiles = 0;
-  /** The Raft groups that hard-link the next journal file, cached with that file's sequence number. */
+  /** Cached result of `linkingGroups` for the next journal file to copy, with the sequence number of that file. */
   #linking: { readonly sequence: number; readonly groups: ReadonlySet<RaftGroupId> } | undefined;
   /**
-   * IDs of the Raft groups seen in the file being copied. IDs are stored because a group can be dropped and
-   * recreated.
+   * IDs of the Raft groups that have frames in the file being copied. The set holds IDs rather than objects,
+   * because a group can be dropped and recreated.
    */
   #touched = new Set<RaftGroupId>();
   #running: Promise<void> | undefined;
   #waitWrites = 0;
   #stopped = false;
   #isCopying = false;
-  /** The throttled journal write, which resumes after `bytesLeft` more bytes have been copied. */
+  /**
+   * The journal write that is currently throttled, if any. The write resumes after `bytesLeft` more bytes have been
+   * copied.
+   */
   #throttled: { bytesLeft: number; resume(): void } | undefined;
 
   constructor(options: SealerOptions, copier: SegmentCopier, files: JournalFile[], events: SealerEvents) {
@@ -112,16 +126,18 @@ export class Sealer {
   /** Starts copying or checkpointing if there is pending work. Call this after each journal write. */
   poll(): void {
     if (this.#waitWrites > 0) this.#waitWrites -= 1;
-    // When disk space is low, each check is more expensive, and `reportFreeSpace` starts the work often enough.
+    // Skip the check when disk space is low. The check is then more expensive, and `reportFreeSpace` already starts
+    // the work periodically.
     if (this.#waitWrites > 0 || this.#space.isLow) return;
     if (this.#next !== undefined || this.#isCheckpointDue) this.#start();
   }
 
   /**
-   * Reports the free disk space in bytes if it is low, or undefined if it is sufficient. Call this periodically.
+   * Notifies the sealer of the free disk space. Pass the number of free bytes if space is low, and undefined
+   * otherwise. Call this periodically.
    *
-   * While space is low, the sealer truncates superseded segments, deletes each journal file immediately after
-   * copying it, and postpones copies that could fill the disk.
+   * While space is low, the sealer truncates superseded segments and postpones copies that could fill the disk. It
+   * also deletes each journal file as soon as the file has been copied.
    */
   reportFreeSpace(freeBytes: number | undefined): void {
     this.#space.setFreeBytes(freeBytes);
@@ -138,9 +154,9 @@ export class Sealer {
   }
 
   /**
-   * Applies backpressure before a journal write of `bytes`. If too many files are waiting to be copied, resolves
-   * only after the same number of bytes has been copied. This bounds the amount of data that a restart must replay.
-   * Writes are not throttled during a checkpoint, or while the disk has no space for segments.
+   * Applies backpressure before a journal write of `bytes` bytes. If too many files are waiting to be copied, waits
+   * until another `bytes` bytes have been copied. This limits the amount of data that a restart must replay. Writes
+   * are not throttled during a checkpoint, or while the disk has no space for segments.
    */
   async throttle(bytes: number): Promise<void> {
     const backlog = (this.#files.at(-1)?.sequence ?? 0) - this.#sequence;
@@ -194,8 +210,8 @@ export class Sealer {
   }
 
   /**
-   * Returns the next journal file to copy, or undefined if there is none or the disk has too little space for the
-   * copy.
+   * Returns the next journal file to copy. Returns undefined if no file is waiting or there is not enough disk
+   * space for the copy.
    */
   #copyable(releasedBytes: number): { readonly file: JournalFile; readonly seal: Seal } | undefined {
     const hasSpace = this.#space.allows((isEstimate) => this.#wantedBytes(isEstimate), releasedBytes);
@@ -276,8 +292,8 @@ export class Sealer {
   }
 
   /**
-   * Passes the complete frames in a read buffer to the copier. Returns the size of the next read, which is large
-   * enough for a frame that the buffer contains only partly.
+   * Passes the complete frames in a read buffer to the copier, and returns the size of the next read. If the buffer
+   * ends inside a frame, the returned size is large enough for that whole frame.
    */
   async #processWindow(file: JournalFile, window: Buffer, seal: Seal): Promise<number> {
     let at = 0;
@@ -296,8 +312,9 @@ export class Sealer {
   }
 
   /**
-   * Passes frames to the copier, starting at position `start` of the read buffer, which corresponds to the current
-   * file position. The returned end is beyond the buffer if the rest of the last frame does not need to be read.
+   * Passes frames to the copier, starting at position `start` of the read buffer. `start` corresponds to the
+   * current file position. The returned end position can be beyond the buffer if the rest of the last frame is
+   * skipped.
    */
   #take(
     file: JournalFile,
@@ -336,7 +353,7 @@ export class Sealer {
     this.#releaseThrottle();
     const { fileSystem } = this.#options;
     const copier = this.#copier;
-    invariant(this.#lastSeal !== undefined, 'a checkpoint must follow a copied journal file');
+    invariant(this.#lastSeal !== undefined, 'a journal file must be copied before a checkpoint is written');
     await this.#syncSegments();
     for (const group of copier.groups.values()) {
       group.machine = this.#events.machineState(group.group) ?? group.machine;

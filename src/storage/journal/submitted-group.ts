@@ -1,6 +1,6 @@
 /**
- * Tracks the state that one Raft group has submitted to the journal and validates each further write. The checks
- * ensure that every prefix of the journal represents a state that the group actually had.
+ * Tracks the state that one Raft group has submitted to the journal, and validates each new write against that
+ * state. The checks ensure that replaying any prefix of the journal restores a valid earlier state of the group.
  */
 import { frameBytes } from '../format/journal-frame.js';
 import { hardStateFrameBytes } from '../format/frame-batch.js';
@@ -32,8 +32,8 @@ export class SubmittedGroup {
   }
 
   /**
-   * Validates a hard state write. The term, vote and commit index never move backward (I13). The stored commit
-   * index is capped at the last submitted entry, so it never points beyond the end of the log after a torn write.
+   * Validates a write of the Raft hard state. The term, vote and commit index must never regress (I13). The stored
+   * commit index is capped at the last submitted entry, so a torn write cannot leave it beyond the end of the log.
    */
   planHardState(state: HardState): CostedWrite {
     const { term, votedFor } = this.#state;
@@ -55,8 +55,8 @@ export class SubmittedGroup {
   }
 
   /**
-   * Validates a write of entries. Their term must already be submitted, and they must not overwrite committed
-   * entries (I7).
+   * Validates a write of entries. The term of the entries must already be submitted. The entries must not overwrite
+   * committed entries (I7).
    */
   planEntries(entries: readonly Entry[]): CostedWrite {
     const group = this.log.group;
@@ -66,7 +66,7 @@ export class SubmittedGroup {
       const contiguous = index === this.#lastIndex + 1 || (bytes === 0 && index <= this.#lastIndex);
       invariant(contiguous, 'submitted entries must be contiguous', { group, index, last: this.#lastIndex });
       invariant(index > this.#state.commit, 'a committed entry must not be overwritten', { group, index });
-      invariant(term <= this.#state.term, 'a term must be submitted before its entries', {
+      invariant(term <= this.#state.term, 'a term must be submitted before any entry with that term', {
         group,
         index,
         term,
@@ -78,14 +78,14 @@ export class SubmittedGroup {
   }
 
   /**
-   * Validates a snapshot write. A snapshot covers committed entries, so the stored commit index is raised to the
-   * snapshot index. A snapshot that replaces the whole log must be beyond the current commit index (I7).
+   * Validates a snapshot write, and advances the stored commit index to the snapshot index. If the snapshot
+   * replaces the whole log, its index must be greater than the current commit index (I7).
    */
   planSnapshot(snapshot: Snapshot): CostedWrite {
     const { group } = this.log;
     const { index, term } = snapshot;
     const replacesLog = this.log.takeUnsubmittedSnapshot(snapshot);
-    invariant(term <= this.#state.term, 'a term must be submitted before its snapshot', {
+    invariant(term <= this.#state.term, 'a term must be submitted before a snapshot with that term', {
       group,
       index,
       term,

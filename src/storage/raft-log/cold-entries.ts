@@ -30,7 +30,7 @@ export class ColdEntries {
   }
 
   /**
-   * Synchronously reads the entries for `slots`, the first of which has log index `from`.
+   * Synchronously reads the entries for `slots`. `from` is the log index of the first slot.
    *
    * @throws STORAGE_FAILED or STORAGE_CORRUPT
    */
@@ -108,7 +108,8 @@ export class ColdEntries {
   }
 
   /**
-   * Classifies a segment read error. Corruption and EIO affect only the segment. Other I/O errors stop the journal.
+   * Classifies a segment read error. Corruption and EIO are not fatal and affect only that segment. Other I/O
+   * errors are fatal and stop the journal.
    */
   #segmentFailed(request: SegmentRequest | undefined, error: unknown): Error {
     if (error instanceof CorruptSegmentError) return error;

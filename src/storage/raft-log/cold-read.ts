@@ -1,6 +1,6 @@
 /**
- * Reads evicted entries back from the journal. Nearby frames are combined into one read, and every frame is
- * validated.
+ * Reads entries from the journal after they have been evicted from the payload cache. Reads of nearby frames are
+ * coalesced, and every frame is validated.
  */
 import type { EntrySlot } from './entry-slot.js';
 import {
@@ -17,10 +17,13 @@ import { invariant } from '../../base/invariant.js';
 
 /** Maximum size of one read, unless a single frame is larger. */
 const RUN_BYTES_MAX = 1024 * 1024;
-/** Maximum gap of other groups' frames that a read includes. A larger gap starts a separate read. */
+/**
+ * Maximum gap between two frames that are coalesced into one read. The gap contains the frames of other Raft
+ * groups.
+ */
 const GAP_BYTES_MAX = 4096;
 
-/** A range of a journal file that is fetched with one read and contains consecutive entries. */
+/** A byte range of a journal file that contains consecutive entries. Each range is loaded with a single read. */
 export interface ColdRun {
   readonly file: JournalFile;
   /** Start position in `file`. */
@@ -31,7 +34,7 @@ export interface ColdRun {
   readonly to: number;
 }
 
-/** Returns the reads needed to load every slot whose element in `entries` is undefined. */
+/** Plans the disk reads for the uncached slots. A slot is uncached if its element in `entries` is undefined. */
 export function planColdRuns(
   slots: readonly EntrySlot[],
   entries: readonly (Entry | undefined)[],

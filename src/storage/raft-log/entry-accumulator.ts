@@ -28,8 +28,8 @@ export class EntryAccumulator implements EntryRange {
   }
 
   /**
-   * Adds the entries that fit within the byte limit. The first entry of a read is always added. A range that makes
-   * no progress ends the read.
+   * Adds the entries that fit within the byte limit. The first entry of a read is always added. The read ends if
+   * the given range does not advance `next`.
    */
   add({ entries, next }: EntryRange): void {
     if (next === this.#next) this.#isFull = true;

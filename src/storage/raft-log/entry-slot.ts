@@ -1,4 +1,7 @@
-/** The in-memory record of one Raft entry, with its position in the journal and, while cached, its payload. */
+/**
+ * The in-memory metadata of one Raft entry. A slot holds the entry's position in the journal, and also holds the
+ * payload while it is cached.
+ */
 import type { JournalFile } from '../format/journal-file.js';
 import type { Entry, EntryKind, Term } from '../../raft/types.js';
 

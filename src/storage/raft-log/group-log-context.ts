@@ -7,9 +7,12 @@ import type { CorruptSegmentError } from '../format/corrupt-segment-error.js';
 
 export interface GroupLogContext {
   readonly cache: PayloadCache;
-  /** Called when a read fails or returns corrupt journal data, which is a fatal storage error. */
+  /** Called when a read fails or returns corrupt journal data. Either case is a fatal storage error. */
   readonly onReadFailed: (error: BellwetherError) => void;
-  /** Repairs a corrupt segment range. Rejects with the corruption error, or another error, if the repair fails. */
+  /**
+   * Repairs a corrupt segment range. Rejects if the repair fails, with either the original corruption error or the
+   * error from the repair.
+   */
   readonly repairSegment: (group: RaftGroupId, corruption: CorruptSegmentError) => Promise<void>;
   /** Access to segments, or undefined if entries are never copied into segments. */
   readonly segments?: SegmentAccess;

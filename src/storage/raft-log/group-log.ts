@@ -1,9 +1,9 @@
 /**
  * The log of one Raft group. It tracks which entries exist and reads them from memory, the journal or segments.
- * Entries are readable before they are durable, and the journal's listener reports when they become durable.
+ * Entries are readable before they are durable. `JournalListener.onDurable` reports when they become durable.
  *
- * The oldest entries are stored in segments and use no per-entry memory. Each entry in the journal tail has an
- * `EntrySlot`.
+ * The oldest entries are stored in segments and use no per-entry memory. The newer entries, called the journal
+ * tail, each have an `EntrySlot`.
  */
 import { EntrySlot } from './entry-slot.js';
 import type { GroupLogContext } from './group-log-context.js';
@@ -30,12 +30,15 @@ import {
 } from '../../raft/types.js';
 
 /**
- * Size charged against a read's byte limit for an entry without a payload. A replica of a compacted log can have
- * long runs of such entries.
+ * Number of bytes that an entry without a payload counts toward a read's byte limit. The value is not zero because
+ * a replica of a compacted log can have long runs of empty entries.
  */
 const EMPTY_ENTRY_BYTES = 128;
 
-/** A snapshot that is installed but not yet submitted to the journal, and whether it replaced the whole log. */
+/**
+ * A snapshot that is installed but not yet submitted to the journal. Also records whether the snapshot replaced the
+ * whole log.
+ */
 interface Installed {
   readonly snapshot: Snapshot;
   readonly replacedLog: boolean;
@@ -54,7 +57,10 @@ export class GroupLog {
   #slots: EntrySlot[] = [];
   #memberships: MembershipAt[] = [];
   #snapshot: Snapshot | undefined;
-  /** Entries and snapshots that are not yet submitted to the journal, in order. Some may already be truncated. */
+  /**
+   * Entries and snapshots that are not yet submitted to the journal, in order. The queue can include entries that
+   * have since been truncated from the log.
+   */
   #unsubmitted: (EntrySlot | Installed)[] = [];
 
   constructor(group: RaftGroupId, context: GroupLogContext) {
@@ -94,7 +100,10 @@ export class GroupLog {
     return asLogIndex(this.#storedLast + this.#slots.length);
   }
 
-  /** The log's segments, or undefined if it has none. They can still contain entries that the log has discarded. */
+  /**
+   * The log's segments, or undefined if there are none. Segments can still contain entries that were discarded from
+   * the log.
+   */
   get stored(): StoredLog | undefined {
     return this.#stored;
   }
@@ -115,12 +124,12 @@ export class GroupLog {
   }
 
   /**
-   * Returns the term at `index`, which must be in [firstIndex - 1, lastIndex]. At `firstIndex - 1` this is the
-   * snapshot's term, or 0 without a snapshot.
+   * Returns the term at `index`, which must be in [firstIndex - 1, lastIndex]. For `firstIndex - 1`, returns the
+   * snapshot's term, or 0 if there is no snapshot.
    */
   termAt(index: LogIndex): Term {
     const term = index > this.lastIndex ? undefined : this.#terms.at(index);
-    invariant(term !== undefined, 'a term lookup must be within the log', {
+    invariant(term !== undefined, 'the index of a term lookup must be within the log', {
       index,
       first: this.firstIndex,
       last: this.lastIndex,
@@ -175,12 +184,12 @@ export class GroupLog {
   }
 
   /**
-   * Returns the entries in [from, to), which must be within the log. The result is limited to `bytesMax` payload
-   * bytes, but contains at least one entry unless the range is empty. Entries removed by log compaction are
+   * Returns the entries in [from, to). The range must be within the log. The result is limited to `bytesMax`
+   * payload bytes, but contains at least one entry unless the range is empty. Entries removed by log compaction are
    * returned as no-ops. Uncached entries are read from disk synchronously.
    *
    * @throws CorruptSegmentError if a segment is corrupt. A repair starts in the background.
-   * @throws STORAGE_FAILED or STORAGE_CORRUPT for other read errors, which also stop the journal.
+   * @throws STORAGE_FAILED or STORAGE_CORRUPT for other read errors. These errors also stop the journal.
    */
   entries(from: LogIndex, to: LogIndex, bytesMax: number): Entry[] {
     return this.#reader.entries(from, to, bytesMax);
@@ -189,9 +198,9 @@ export class GroupLog {
   /**
    * Asynchronous version of `entries`.
    *
-   * If the log is truncated or replaced during the read, only the entries before the truncation point are returned,
-   * which may be none. If a snapshot discards entries during the read, those in the journal are still returned,
-   * because committed entries never change. Those in segments may be omitted.
+   * If the log is truncated or replaced during the read, the result ends before the truncation point and may be
+   * empty. A snapshot can also discard entries during the read. Discarded entries in the journal are still
+   * returned, because committed entries never change. Discarded entries in segments may be omitted.
    *
    * @param repairsEntries Whether to repair corrupt entries from other replicas before returning. If false, or if
    * the repair fails, the read is rejected with the corruption error.
@@ -202,10 +211,10 @@ export class GroupLog {
 
   /**
    * Reads entries like `readEntries`, but omits the no-op placeholders for entries removed by log compaction. Use
-   * this to read records.
+   * this method to read records.
    *
-   * @returns A range whose `next` equals `from` if the entries were truncated, replaced or discarded during the
-   * read.
+   * @returns The range that was read. Its `next` equals `from` if the entries were truncated, replaced or discarded
+   * during the read.
    */
   readRange(from: LogIndex, to: LogIndex, bytesMax: number): Promise<EntryRange> {
     return this.#reader.readRange(from, to, bytesMax, true);
@@ -228,8 +237,8 @@ export class GroupLog {
   }
 
   /**
-   * Returns the log index from which to scan for a record. This is the batch that contains the record, or an entry
-   * shortly before it.
+   * Returns the log index where a scan for a record should start. The index points to the batch that contains the
+   * record, or to an entry shortly before that batch.
    *
    * @param index Log index of an entry at or before that batch. If the batch is in a segment, the entry must be in
    * the same segment.
@@ -239,8 +248,8 @@ export class GroupLog {
   }
 
   /**
-   * Dequeues the slots of entries being submitted, which must be the oldest unsubmitted ones. Called by the
-   * journal.
+   * Removes the slots of `entries` from the unsubmitted queue and returns them. The entries must be at the head of
+   * the queue. Called by the journal on submission.
    */
   takeUnsubmitted(entries: readonly Entry[]): EntrySlot[] {
     const taken = this.#unsubmitted.splice(0, entries.length);
@@ -260,15 +269,15 @@ export class GroupLog {
     const installed = this.#unsubmitted.shift();
     invariant(
       installed !== undefined && !(installed instanceof EntrySlot) && installed.snapshot === snapshot,
-      'a snapshot must be submitted in the order it was installed',
+      'entries and snapshots must be submitted in the order they were added to the log',
       { group: this.group, index: snapshot.index },
     );
     return installed.replacedLog;
   }
 
   /**
-   * Releases the slots of the entries in journal files up to `sequence`, which are read from the segments in
-   * `stored` from now on. Called by the journal.
+   * Releases the slots of all entries in the journal files up to `sequence`. Later reads of those entries use the
+   * segments in `stored`. Called by the journal.
    */
   moveToSegments(sequence: number, stored: StoredLog): void {
     const count = this.#slots.findIndex(({ file }) => file === undefined || file.sequence > sequence);
@@ -352,7 +361,10 @@ export class GroupLog {
   }
 
   #truncateFrom(index: LogIndex): void {
-    invariant(index >= this.firstIndex, 'truncation must be within the log', { group: this.group, index });
+    invariant(index >= this.firstIndex, 'the truncation index must be within the log', {
+      group: this.group,
+      index,
+    });
     const gone = this.#slots.splice(Math.max(0, index - this.#storedLast - 1));
     this.#release(gone);
     if (index <= this.#storedLast) this.#storedLast = asLogIndex(index - 1);

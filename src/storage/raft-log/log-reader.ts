@@ -18,7 +18,10 @@ import { CorruptSegmentError } from '../format/corrupt-segment-error.js';
 /** Maximum number of repairs during one read. Each repair covers a range of entries or a segment's index. */
 const REPAIRS_MAX = 5;
 
-/** Minimum remaining byte budget for another disk read once the result contains at least one entry. */
+/**
+ * Minimum number of bytes that must remain under the byte limit to justify another disk read. Does not apply while
+ * the result is empty.
+ */
 const MORE_BYTES_MIN = 65_536;
 
 /**
@@ -28,10 +31,7 @@ const CLEANED_ENTRIES_MAX = 8_192;
 
 const EMPTY_PAYLOAD = new Uint8Array(0);
 
-/**
- * An asynchronous read in progress. `truncatedAt` is the lowest index at which the log was truncated during the
- * read.
- */
+/** An asynchronous read in progress. `truncatedAt` is the lowest truncation index since the read started. */
 interface Reader {
   truncatedAt: number;
 }
@@ -47,7 +47,7 @@ interface ReadableLog {
   termAt(index: LogIndex): Term;
 }
 
-/** Implements the read methods of `GroupLog`, where they are documented. */
+/** Implements the read methods of `GroupLog`. See `GroupLog` for their documentation. */
 export class LogReader {
   readonly #log: ReadableLog;
   readonly #access: SegmentAccess | undefined;
@@ -105,8 +105,8 @@ export class LogReader {
   }
 
   /**
-   * Inserts a no-op with the original term for each entry removed by log compaction, so that followers receive a
-   * contiguous log.
+   * Fills the gaps left by log compaction, so that followers receive a contiguous log. Each removed entry is
+   * replaced by a no-op entry with the same term.
    */
   #fillGaps(from: LogIndex, { entries, next }: EntryRange): Entry[] {
     if (entries.length === next - from) return [...entries];
@@ -162,7 +162,7 @@ export class LogReader {
     for (const reader of this.#readers) reader.truncatedAt = Math.min(reader.truncatedAt, index);
   }
 
-  /** Runs a segment read. If it finds corruption, repairs the segment and retries. */
+  /** Runs a segment read. If the segment is corrupt, repairs the segment and retries the read. */
   async #segments<T>(
     access: SegmentAccess,
     reading: () => SegmentRead<T>,
@@ -206,11 +206,12 @@ export class LogReader {
   #checkRange(from: LogIndex, to: LogIndex): void {
     const { group, firstIndex, lastIndex } = this.#log;
     const isInside = from >= firstIndex && from <= to && to <= lastIndex + 1;
-    invariant(isInside, 'a read must be within the log', { group, from, to, last: lastIndex });
+    invariant(isInside, 'the range to read must be within the log', { group, from, to, last: lastIndex });
   }
 
   /**
-   * Returns the segments, the access to them, and the exclusive end index for reading stored entries below `to`.
+   * Returns what a segment read needs: the `StoredLog`, the `SegmentAccess` and the exclusive end index. The end
+   * index is at most `to`.
    */
   #storedPart(to: LogIndex): {
     readonly access: SegmentAccess;

@@ -3,9 +3,9 @@ import type { EntrySlot } from './entry-slot.js';
 import { invariant } from '../../base/invariant.js';
 
 /**
- * Size at which a payload is charged `LARGE_WEIGHT` times its size. Large payloads are cheap to read back but
- * expensive to cache. Under load they would outlive V8's young generation, and every 64 MiB of such buffers
- * triggers a full garbage collection.
+ * Minimum size of a large payload. A large payload counts as `LARGE_WEIGHT` times its size, so it is evicted
+ * sooner. Large payloads are cheap to read from disk but expensive to cache. Under load they would be promoted to
+ * V8's old generation, where every 64 MiB of buffers triggers a full garbage collection.
  */
 const LARGE_BYTES_MIN = 32 * 1024;
 const LARGE_WEIGHT = 8;
@@ -15,7 +15,7 @@ function countedBytes({ payloadBytes }: EntrySlot): number {
 }
 
 /**
- * The payload cache. It links the slots in a doubly linked list, so a truncated entry is removed in constant time.
+ * The payload cache. Slots are kept in a doubly linked list, so a truncated entry can be removed in constant time.
  */
 export class PayloadCache {
   readonly #bytesMax: number;
@@ -29,7 +29,7 @@ export class PayloadCache {
     this.#bytesMax = bytesMax;
   }
 
-  /** Current size of the cached payloads, with large payloads weighted. */
+  /** Current size of the cache in bytes. A large payload counts as `LARGE_WEIGHT` times its size. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -41,7 +41,7 @@ export class PayloadCache {
   add(slot: EntrySlot): void {
     invariant(
       !slot.cached && slot.live && slot.file !== undefined,
-      'only a live, written, uncached entry may be cached',
+      'an entry added to the cache must be in the log, written to the journal and not already cached',
     );
     slot.cached = true;
     slot.older = this.#newest;

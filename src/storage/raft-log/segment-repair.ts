@@ -1,7 +1,7 @@
 /**
- * Repairs corrupt segments of a Raft group in place. Raft entries are fetched from another replica, and a corrupt
- * index entry is replaced with the previous one. Encoding a Raft entry always produces a frame of the same size, so
- * no other data has to move.
+ * Repairs corrupt segments of a Raft group in place. A corrupt Raft entry is fetched from another replica. A
+ * corrupt index entry is replaced with a copy of the preceding index entry. A repaired frame has the same size as
+ * the original, so no other data has to move.
  */
 import type { SegmentAccess } from './cold-entries.js';
 import { frameBytes } from '../format/journal-frame.js';
@@ -20,7 +20,7 @@ import type { StoredLog } from '../segments/stored-log.js';
 import { asLogIndex, type Entry, type LogIndex } from '../../raft/types.js';
 import { CorruptSegmentError } from '../format/corrupt-segment-error.js';
 
-/** Number of bytes checked in one repair step, unless a single frame is larger. */
+/** Maximum number of bytes to check in one repair step, unless a single frame is larger. */
 const STEP_BYTES = 1_048_576;
 
 /** Repaired bytes to write at `position`. */
@@ -30,8 +30,8 @@ interface Patch {
 }
 
 /**
- * Fetches at least one committed entry, starting at `from`, from another replica. Rejects if no replica can provide
- * it.
+ * Fetches committed entries from another replica, starting at `from`. Resolves with at least one entry, or rejects
+ * if no replica can provide the entry at `from`.
  */
 export type EntryFetch = (from: LogIndex) => Promise<readonly Entry[]>;
 
@@ -45,8 +45,8 @@ export class SegmentRepair {
   }
 
   /**
-   * Checks a range of a segment's entries, starting at `start`, and repairs the corrupt ones. If an entry cannot be
-   * repaired, the range ends before it, provided that an earlier entry was repaired.
+   * Checks a range of a segment's entries, starting at `start`, and repairs the corrupt entries. If a repair fails
+   * after an earlier repair succeeded, the range ends before the failed entry.
    *
    * @returns The start of the next range, or undefined at the end of the segment.
    * @throws CorruptSegmentError if the first corrupt entry is unavailable or the fetched entry does not fit.
@@ -101,10 +101,10 @@ export class SegmentRepair {
   }
 
   /**
-   * Checks a segment's index and replaces each corrupt index entry with the previous one, so reads start slightly
-   * earlier.
+   * Repairs a segment's sparse index. Each corrupt index entry is replaced with a copy of the preceding index
+   * entry, so affected reads start slightly earlier in the segment.
    *
-   * @returns The indexed location from which to scan for the Raft entry at `from` or a later one.
+   * @returns The location where a scan for the Raft entries at or after `from` should start.
    * @throws STORAGE_FAILED
    */
   async indexEntries(segment: Segment, from: LogIndex): Promise<FrameLocation> {
@@ -130,10 +130,10 @@ export class SegmentRepair {
   }
 
   /**
-   * Skips other groups' frames in a hard-linked journal file, like `StoredLog.skipOtherFrames`.
+   * Skips the frames of other Raft groups in a hard-linked journal file, like `StoredLog.skipOtherFrames`.
    *
-   * @throws CorruptSegmentError if corruption makes it impossible to tell which group owns the frame. A repair
-   * could then overwrite another group's data.
+   * @throws CorruptSegmentError if the Raft group of a corrupt frame cannot be determined. Repairing that frame
+   * could overwrite another group's data.
    */
   async #skipOtherFrames(
     segment: Segment,
@@ -156,7 +156,10 @@ export class SegmentRepair {
     return indexPath(this.#stored.directory, segment);
   }
 
-  /** Reads a file range. Returns zeros for a range that fails with EIO and for bytes beyond the end of the file. */
+  /**
+   * Reads a byte range of a file. If the read fails with EIO, returns zeros. Bytes beyond the end of the file are
+   * also returned as zeros.
+   */
   async #read(path: string, position: number, bytes: number): Promise<Buffer> {
     const into = Buffer.alloc(bytes);
     await attempt('read', path, async () => {
@@ -185,8 +188,8 @@ export class SegmentRepair {
 }
 
 /**
- * Returns whether an index has been repaired, which `SegmentRepair.indexEntries` leaves visible as a duplicate index
- * entry.
+ * Returns whether a segment index has been repaired. A repair by `SegmentRepair.indexEntries` leaves a duplicate
+ * index entry.
  */
 function hasRepairedIndexEntry(indexEntries: Buffer): boolean {
   for (let at = INDEX_ENTRY_BYTES; at < indexEntries.length; at += INDEX_ENTRY_BYTES) {

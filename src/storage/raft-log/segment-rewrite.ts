@@ -1,9 +1,9 @@
 /**
- * Writes a segment that replaces one or more existing segments. It contains the entries that log compaction
- * retains, or entries fetched from other replicas during a repair.
+ * Writes a new segment that replaces one or more existing segments. For log compaction, the new segment contains
+ * the retained entries. For a repair, it contains entries fetched from other replicas.
  *
- * The new segment is fsynced before it replaces the old ones, and their files are deleted only after the next
- * checkpoint lists it. A crash at any point therefore leaves either the old segments or the new one.
+ * The new segment is fsynced before it replaces the old segments. The old files are deleted only after a checkpoint
+ * lists the new segment. After a crash at any point, either the old segments or the new segment is intact.
  */
 import type { SegmentAccess } from './cold-entries.js';
 import type { FileSystem } from '../fs/file-system.js';
@@ -23,9 +23,12 @@ import type { StoredLog } from '../segments/stored-log.js';
 import { invariant } from '../../base/invariant.js';
 import type { Entry } from '../../raft/types.js';
 
-/** Number of bytes written and fsynced at a time. Each of these fsyncs delays the journal's fsyncs. */
+/**
+ * Number of bytes to buffer before each write and fsync. The value is small because each segment fsync delays the
+ * journal's fsyncs.
+ */
 const FLUSH_BYTES = 1_048_576;
-/** Number of index entries written and fsynced at a time. For some segments, this covers the whole index. */
+/** Number of index entries to buffer before each write and fsync. A smaller index is written all at once. */
 const FLUSH_INDEX_ENTRIES = 16_384;
 
 export class SegmentRewrite {
@@ -88,8 +91,8 @@ export class SegmentRewrite {
   }
 
   /**
-   * Flushes the new segment and replaces the old segments with it. Returns false, and replaces nothing, if an old
-   * segment was deleted or truncated during the rewrite.
+   * Flushes the new segment and swaps it in for the old segments. If an old segment was deleted or truncated during
+   * the rewrite, returns false and changes nothing.
    *
    * @throws STORAGE_FAILED
    */

@@ -33,8 +33,8 @@ import { type UnsupportedFormat, checkFormatVersion } from '../../raft/unsupport
 const MAGIC = Buffer.from('BWCHKPNT', 'latin1');
 const FORMAT_VERSION = 1;
 /**
- * Segment format version written if any segment is compacted or hard-linked to a journal file. Otherwise the
- * checkpoint stays readable by the first release.
+ * Segment format version to record in the checkpoint if any segment is compacted or hard-linked. Without such
+ * segments, the version is omitted so that the first release can read the checkpoint.
  */
 const SEGMENT_VERSION = 2;
 const SEGMENT_VERSION_FIRST = 1;
@@ -45,11 +45,15 @@ const SLICE_BYTES = 131_072;
 interface Head {
   readonly version: number;
   /**
-   * Format version of the listed segments, their indexes and their entries. It is stored here because startup does
-   * not read those files. Omitted for version 1, because the first release does not know this field.
+   * Format version of the listed segments, including their indexes and entries. The checkpoint stores the version
+   * because segment files are not read at startup. Omitted for version 1, because the first release does not
+   * support this field.
    */
   readonly segmentVersion?: number;
-  /** Sequence number of the first journal file to replay. Its header must match `previousEnd` and `nextBatch`. */
+  /**
+   * Sequence number of the first journal file to replay. The header of that file must match `previousEnd` and
+   * `nextBatch`.
+   */
   readonly sequence: number;
   readonly previousEnd: number;
   readonly nextBatch: number;
@@ -68,8 +72,10 @@ interface GroupHead {
   readonly memberships: readonly (readonly [number, string])[];
   /**
    * One tuple per segment: segment number, first index, last index, .log size, .index size and maximum timestamp.
-   * Optional elements follow: the sequence number of the hard-linked journal file (0 for none), then the index up
-   * to which the segment was compacted and the compaction time.
+   * These optional elements can follow:
+   * - Sequence number of the hard-linked journal file, or 0 for none.
+   * - Log compaction index (`CompactionProgress.upTo`).
+   * - Log compaction time (`CompactionProgress.sinceMs`).
    */
   readonly segments: readonly (readonly [number, number, number, number, number, number, ...number[]])[];
   readonly snapshot?: readonly [index: number, term: number];
@@ -100,7 +106,7 @@ export function checkpointPath(directory: string): string {
 /**
  * Replaces the checkpoint atomically and durably.
  *
- * @throws STORAGE_FAILED, in which case the previous checkpoint remains valid.
+ * @throws STORAGE_FAILED. The previous checkpoint remains valid after a failure.
  */
 export async function writeCheckpoint(place: CheckpointLocation, checkpoint: Checkpoint): Promise<void> {
   const { fileSystem, directory, incarnation } = place;
@@ -189,9 +195,11 @@ function groupHead(group: StoredGroup): GroupHead {
 /**
  * Reads and validates the checkpoint.
  *
- * @param validator Validates the formats of snapshots and state machine states. If omitted, they are not checked.
+ * @param validator Validates the formats of snapshots and state machine states. If omitted, formats are not
+ * checked.
  * @returns Undefined if there is no checkpoint.
- * @throws STORAGE_CORRUPT if the checkpoint is invalid. It is replaced atomically, so a crash cannot cause this.
+ * @throws STORAGE_CORRUPT if the checkpoint is invalid. The file is replaced atomically, so a crash cannot corrupt
+ * it.
  * @throws DATA_DIRECTORY_UNUSABLE if the checkpoint or its segments have an unsupported format.
  */
 export async function readCheckpoint(

@@ -1,9 +1,9 @@
 /**
- * Groups the frames of full journal files by Raft group and appends the entries to each group's segments. If a
- * group owns a large part of a file, the file is hard-linked as a segment and only an index is written.
+ * Copies the entries in full journal files into the segments of each Raft group. If one group's entries fill a
+ * large part of a file, the file is hard-linked as a segment and only an index is written.
  *
- * A copied frame keeps its payload, and its header is re-encoded in the read buffer. Frames are buffered until
- * `flush`, which can be retried after a failure.
+ * Copying re-encodes the frame header in the read buffer and leaves the payload unchanged. Frames are buffered
+ * until `flush` is called. A failed `flush` can be retried.
  */
 import { crc32 } from '../format/crc32.js';
 
@@ -40,12 +40,12 @@ import {
   type LogIndex,
 } from '../../raft/types.js';
 
-/** Segment size for a Raft group that has no configured size or whose configuration is not loaded yet. */
+/** Default segment size. Used if a Raft group has no configured size or its configuration is not loaded yet. */
 const DEFAULT_SEGMENT_BYTES = 67_108_864;
 
 /**
- * Minimum size of a segment write that is fsynced immediately. If all fsyncs were deferred to the checkpoint,
- * hundreds of megabytes would be flushed together and stall journal writes.
+ * Segment writes of at least this size are fsynced immediately. Deferring all fsyncs to the checkpoint would flush
+ * hundreds of megabytes at once and stall journal writes.
  */
 const SYNCED_WRITE_BYTES_MIN = 1_048_576;
 
@@ -56,7 +56,7 @@ export interface CopierOptions {
   /** Directory that contains one subdirectory of segments for each Raft group. */
   readonly segmentsDirectory: string;
   readonly incarnation: string;
-  /** Upper limit on the size at which a new segment is started, for all Raft groups. */
+  /** Maximum segment size. Caps the configured segment size of every Raft group. */
   readonly segmentBytesMax: number;
   /** Returns the configured segment size of a Raft group, if any. */
   readonly segmentBytes: (group: RaftGroupId) => number | undefined;
@@ -94,9 +94,9 @@ export class SegmentCopier {
   readonly obsolete: PlacedSegment[] = [];
   /** Segment directories of dropped Raft groups. */
   readonly droppedDirectories = new Set<string>();
-  /** Directories in which a replacement segment is being written, by the new segment's number. */
+  /** Segment rewrites in progress. Maps the number of each new segment to its directory. */
   readonly rewritten = new Map<number, string>();
-  /** Total size of replaced segments, which is freed after the next checkpoint. */
+  /** Total size of the segments that were replaced by rewrites. This space is freed after the next checkpoint. */
   replacedBytes = 0;
   /** Number to assign to the next segment. */
   nextNumber: number;
@@ -127,8 +127,8 @@ export class SegmentCopier {
   }
 
   /**
-   * Returns how many bytes at the start of a frame `take` needs. For a hard-linked record batch, only the headers
-   * are needed.
+   * Returns how many leading bytes of a frame must be read before calling `take`. For a record batch in a
+   * hard-linked file, only the frame header and the batch header are needed.
    */
   neededBytes({ type, kind, group, payloadBytes }: FrameHeader): number {
     const size = frameBytes(payloadBytes);
@@ -141,9 +141,9 @@ export class SegmentCopier {
   }
 
   /**
-   * Processes the frame at position `at` of `window`, whose decoded header is `header`. The copier takes ownership
-   * of the buffer.
+   * Processes the frame at position `at` of `window`. The copier takes ownership of the buffer.
    *
+   * @param header The decoded frame header.
    * @param position Position of the frame in the journal file.
    * @returns False if the payload is corrupt. Only payloads that the copier decodes are checked.
    */
@@ -176,8 +176,8 @@ export class SegmentCopier {
   }
 
   /**
-   * Replaces the segments in `old` with a durable segment. Returns false if one of them was deleted, was truncated
-   * or has buffered writes.
+   * Replaces the segments in `old` with a new, durable segment. Returns false if any old segment was deleted, was
+   * truncated or has buffered writes.
    */
   replace(stored: StoredLog, old: readonly Segment[], by: Segment): boolean {
     const { directory } = stored;
@@ -196,7 +196,7 @@ export class SegmentCopier {
   /**
    * Writes all buffered data to the segments.
    *
-   * @throws STORAGE_FAILED, in which case the unwritten data stays buffered.
+   * @throws STORAGE_FAILED. The unwritten data stays buffered after a failure.
    */
   async flush(): Promise<void> {
     for (;;) {
@@ -249,7 +249,8 @@ export class SegmentCopier {
     const offset = group.offsetOf(header.kind, payload);
     const end = part.segment.bytes + part.bytes;
     const position = part.file === undefined ? end : filePosition;
-    // Indexed offsets must not decrease, so an unknown offset is indexed only at the segment start, as 0.
+    // Offsets in the index must not decrease. If the offset is unknown, add a regular index entry only at the start
+    // of the segment, with offset 0.
     const isDue = part.bytesSinceIndexEntry >= INDEX_INTERVAL_BYTES && (offset !== undefined || end === 0);
     if (isDue || position > end) {
       const { maxTimestampMs } = part.segment;
@@ -282,16 +283,16 @@ export class SegmentCopier {
   }
 
   /**
-   * Skips a superseded entry. The entry is not written, but the segment's index range includes it so that the log
-   * stays contiguous.
+   * Skips a superseded entry. The entry is not written, but it still counts toward the segment's range of log
+   * indexes, so the log stays contiguous.
    */
   #skip(group: StoredGroup, index: LogIndex): void {
     this.#partFor(group, index).segment.last = index;
   }
 
   /**
-   * Returns the pending append for the entry at `index`, and starts a new segment if necessary. Skipped entries
-   * never lie between stored entries of a segment, because readers scan frames sequentially.
+   * Returns the pending append for the entry at `index`, and starts a new segment if necessary. A segment must have
+   * no skipped entries between its stored entries, because readers scan frames sequentially.
    */
   #partFor(group: StoredGroup, index: LogIndex): PendingAppend {
     const current = this.#current.get(group);
@@ -351,7 +352,7 @@ export class SegmentCopier {
       this.#createdDirectories.add(directory);
     }
     const path = segmentPath(directory, segment);
-    // Do not hard-link a journal file if all the group's entries in it were skipped.
+    // Do not hard-link the journal file if all of this Raft group's entries in the file were skipped.
     if (part.file !== undefined && segment.bytes + bytes > 0) await this.#link(part.file, path);
     else await this.#appendTo(path, buffers, segment.bytes);
     const { indexBytes } = segment;
@@ -381,9 +382,7 @@ export class SegmentCopier {
     }
   }
 
-  /**
-   * Hard-links a journal file as a segment. The link may already exist from an earlier attempt that failed later.
-   */
+  /** Hard-links a journal file as a segment. The link may already exist if a failed flush is being retried. */
   async #link(file: JournalFile, path: string): Promise<void> {
     file.isSegment = true;
     await attempt('link', path, async () => {
@@ -407,8 +406,8 @@ export class SegmentCopier {
   }
 
   /**
-   * Truncates superseded segments to zero bytes to free disk space. The files must exist until the next checkpoint
-   * no longer lists them.
+   * Truncates superseded segments to zero bytes to free disk space. The files cannot be deleted yet, because the
+   * current checkpoint still lists them.
    *
    * @returns The number of bytes freed.
    */
@@ -445,15 +444,16 @@ export class SegmentCopier {
     const path = segmentPath(directory, segment);
     const index = indexPath(directory, segment);
     await attempt('truncate', index, () => emptyFile(fileSystem, index));
-    // A hard-linked journal file is still in use through its other links, so replace the link instead of
-    // truncating.
+    // Truncating a hard-linked journal file would destroy data that its other links still use. Replace the link
+    // with an empty file instead.
     if (isOwn) await attempt('truncate', path, () => emptyFile(fileSystem, path));
     else await attempt('replace', path, () => replaceFile(fileSystem, path, new Uint8Array(0)));
     return bytes;
   }
 
   /**
-   * Records that a dropped Raft group's directory was deleted, so that it is recreated if the group ID is reused.
+   * Records that the directory of a dropped Raft group was deleted. If the group ID is reused, the directory is
+   * created again.
    */
   directoryRemoved(directory: string): void {
     this.droppedDirectories.delete(directory);

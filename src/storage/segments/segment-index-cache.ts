@@ -10,12 +10,18 @@ export class SegmentIndexCache {
   readonly #held = new Map<Segment, Buffer>();
   #bytes = 0;
 
-  /** @param bytesMax Cache capacity in bytes. The most recently added index is retained even if it is larger. */
+  /**
+   * @param bytesMax Cache capacity in bytes. The most recently added index is retained even if it exceeds the
+   * capacity.
+   */
   constructor(bytesMax = DEFAULT_BYTES_MAX) {
     this.#bytesMax = bytesMax;
   }
 
-  /** Returns the cached index of a segment, or undefined if it is not cached or has grown since it was cached. */
+  /**
+   * Returns the cached index of a segment. Returns undefined on a cache miss, or if the index file has grown since
+   * it was cached.
+   */
   get(segment: Segment): Buffer | undefined {
     const indexEntries = this.#held.get(segment);
     if (indexEntries === undefined) return undefined;

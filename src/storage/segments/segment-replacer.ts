@@ -17,14 +17,17 @@ export class SegmentReplacer {
     this.#copier = copier;
   }
 
-  /** Total size of replaced segments, which stay on disk until the next checkpoint. */
+  /**
+   * Total size of the segments that were replaced by rewrites. These segments stay on disk until the next
+   * checkpoint.
+   */
   get replacedBytes(): number {
     return this.#copier.replacedBytes;
   }
 
   /**
-   * Registers a segment rewrite in the log's directory and returns the new segment's number. Call `end` when it
-   * completes.
+   * Registers a segment rewrite in the log's directory and returns the new segment's number. Call `end` when the
+   * rewrite completes.
    */
   begin({ directory }: StoredLog): number {
     const number = this.#copier.nextNumber;
@@ -48,7 +51,10 @@ export class SegmentReplacer {
     });
   }
 
-  /** Runs a checkpoint and blocks segment replacement until it completes, so that every segment it lists exists. */
+  /**
+   * Writes a checkpoint and blocks segment replacement until the write completes. This ensures that every segment
+   * listed in the checkpoint exists.
+   */
   async checkpoint(make: () => Promise<void>): Promise<void> {
     this.#checkpoint = make();
     try {
@@ -59,7 +65,8 @@ export class SegmentReplacer {
   }
 
   /**
-   * Replaces the segments in `old` with a durable segment. Returns false if one of them was deleted or truncated.
+   * Replaces the segments in `old` with a new, durable segment. Returns false if any old segment was deleted or
+   * truncated.
    */
   async replace(stored: StoredLog, old: readonly Segment[], by: Segment): Promise<boolean> {
     while (this.#checkpoint !== undefined) await this.#checkpoint.catch(() => undefined);

@@ -1,6 +1,6 @@
 /**
- * The state of a Raft group at the end of the last journal file that was copied into segments. The checkpoint
- * stores this state, and recovery replays the remaining journal files on top of it.
+ * The state of a Raft group as of the last journal file that was copied into segments. The checkpoint stores this
+ * state. Recovery loads the state and then replays the remaining journal files.
  */
 import { invariant } from '../../base/invariant.js';
 import type { Snapshot } from '../../raft/log.js';
@@ -44,7 +44,10 @@ export class StoredGroup {
   lastIndex = asLogIndex(0);
   /** Whether the next entry must start a new segment, because the last segment was truncated or replaced. */
   mustBeginSegment = false;
-  /** Offset of the next record. Undefined after a restart or truncation until a record batch has been copied. */
+  /**
+   * Offset of the next record. After a restart or log truncation, the offset is undefined until the next record
+   * batch is copied.
+   */
   nextOffset: number | undefined;
 
   constructor(group: RaftGroupId, segmentsDirectory: string, incarnation: string) {
@@ -56,7 +59,7 @@ export class StoredGroup {
   }
 
   /**
-   * Appends an entry, and first truncates any entries at or after its index. Returns the segments that became
+   * Appends an entry. Existing entries at or after `index` are truncated first. Returns the segments that became
    * obsolete.
    */
   appendEntry(index: LogIndex, term: Term, kind: number, payload: Buffer): Segment[] {
@@ -71,8 +74,8 @@ export class StoredGroup {
   }
 
   /**
-   * Returns the base offset of an entry that is about to be appended. For an entry without records, returns the
-   * next offset, or undefined if that is unknown.
+   * Returns the base offset of an entry that is about to be appended. If the entry has no records, returns
+   * `nextOffset`, which may be undefined.
    */
   offsetOf(kind: number, payload: Buffer): number | undefined {
     const next = nextOffsetOf(kind, payload);
@@ -119,7 +122,7 @@ export function nextOffsetOf(kind: number, payload: Buffer): number | undefined 
   return Number(payload.readBigUInt64BE(0)) + payload.readUInt32BE(LAST_OFFSET_DELTA_BYTE) + 1;
 }
 
-/** Returns the largest record timestamp of an entry in milliseconds, or -1 if it has none. */
+/** Returns the maximum record timestamp of an entry in milliseconds, or -1 if the entry has no timestamps. */
 export function maxTimestampOf(kind: number, payload: Buffer): number {
   if (kind !== ENTRY_KIND.RECORD_BATCH || payload.length < BATCH_HEADER_BYTES) return -1;
   return Number(payload.readBigInt64BE(MAX_TIMESTAMP_BYTE));

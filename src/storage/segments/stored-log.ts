@@ -44,17 +44,18 @@ import { CorruptSegmentError } from '../format/corrupt-segment-error.js';
 /** Maximum size of one read, unless a single frame is larger. */
 const READ_BYTES_MAX = 2 * 1024 * 1024;
 /**
- * Extra bytes read in addition to the requested payload bytes. They cover frame headers and the entries between the
- * indexed position and the first requested entry.
+ * Number of extra bytes to read beyond the requested payload size. The extra bytes allow for frame headers, and for
+ * entries between the sparse index position and the first requested entry.
  */
 const READ_SLACK_BYTES = 16 * 1024;
 
 /**
- * A request to read a byte range of a segment file. The result is shorter only if the file ends within the range.
+ * A request to read a byte range of a segment file. The read returns fewer bytes than requested only at the end of
+ * the file.
  */
 export interface SegmentRequest {
   readonly segment: Segment;
-  /** The frame at the start of the range, or undefined when the index file is read. */
+  /** Location of the frame at the start of the range. Undefined for a read of the .index file. */
   readonly place: FrameLocation | undefined;
   readonly path: string;
   readonly position: number;
@@ -83,7 +84,8 @@ export class StoredLog {
   /** Contiguous segments in ascending log index order. */
   #segments: Segment[] = [];
   /**
-   * Log compaction progress at the last checkpoint. A crash restores any segments replaced since that checkpoint.
+   * Log compaction progress as of the last checkpoint. Later progress is not durable, because crash recovery
+   * restores the segments listed in the checkpoint.
    */
   #cleanedIndex = asLogIndex(0);
 
@@ -97,7 +99,7 @@ export class StoredLog {
     return this.#segments;
   }
 
-  /** Appends a segment, which must start directly after the last one. */
+  /** Appends a segment. The new segment must start directly after the last existing segment. */
   push(segment: Segment): void {
     const last = this.#segments.at(-1)?.last;
     invariant(last === undefined || segment.first === last + 1, 'segments must be contiguous', { last });
@@ -134,14 +136,14 @@ export class StoredLog {
   }
 
   /**
-   * Log index up to which the log is durably compacted, or 0 if it is not. Up to this index, no two records have
-   * the same key, even after a crash.
+   * Log index where the durably compacted part of the log ends, or 0 if there is no such part. Keys are unique up
+   * to this index, even after a crash.
    */
   get cleanedIndex(): LogIndex {
     return asLogIndex(Math.min(this.#cleanedIndex, cleanedIndex(this.#segments)));
   }
 
-  /** Records that a durable checkpoint lists the current segments. */
+  /** Marks the current segments as checkpointed. Call this after the checkpoint is durable. */
   checkpointed(): void {
     this.#cleanedIndex = cleanedIndex(this.#segments);
   }
@@ -152,8 +154,8 @@ export class StoredLog {
   }
 
   /**
-   * Replaces the consecutive segments in `old` with one segment that ends at the same index. Returns false if one
-   * of them was deleted or truncated.
+   * Replaces the consecutive segments in `old` with one segment that ends at the same log index. Returns false if
+   * any old segment was deleted or truncated.
    */
   replace(old: readonly Segment[], by: Segment): boolean {
     const [first] = old;
@@ -166,8 +168,8 @@ export class StoredLog {
   }
 
   /**
-   * Reads entries from `from` up to `to` or the end of the segment, limited by `bytesMax`. It can return fewer
-   * entries than would fit.
+   * Reads the entries in [from, to), stopping at the end of the segment or at `bytesMax` bytes. The read may stop
+   * before reaching either limit.
    */
   *entries(
     from: LogIndex,
@@ -193,8 +195,8 @@ export class StoredLog {
     let frameWanted = 0;
     while (index < end && !(isCleaned && position >= stop)) {
       const place = { index: asLogIndex(index), position };
-      // Stop if the remaining budget is below the size of the last entry, because the next one is probably as
-      // large.
+      // Stop if the last entry is larger than the remaining byte limit, because the next entry probably would not
+      // fit.
       if (budget < (found.at(-1)?.payload.length ?? -Infinity)) return { entries: found, next: place.index };
       const wanted = Math.max(frameWanted, this.#readSize(segment, indexEntries, position, budget));
       const bytes = yield* this.#bytes(segment, place, Math.min(wanted, stop - position));
@@ -229,8 +231,8 @@ export class StoredLog {
   }
 
   /**
-   * Returns the log index from which to scan for a record. This is the batch that contains the record, or an
-   * earlier entry.
+   * Returns the log index where a scan for a record should start. The index points to the batch that contains the
+   * record, or to an earlier entry.
    *
    * @param from Log index of an entry at or before that batch, in the same segment.
    */
@@ -245,8 +247,9 @@ export class StoredLog {
   }
 
   /**
-   * Returns how many bytes to read at `position` for `budget` payload bytes. The read stops at a wide gap of other
-   * groups' frames, and includes only the first frame header in the gap so that the reader can detect it.
+   * Returns the size of a read at `position` that should yield `budget` payload bytes. The read stops at a wide gap
+   * of other Raft groups' frames. It includes the first frame header in the gap, so that the reader can detect the
+   * gap.
    */
   #readSize(segment: Segment, indexEntries: Buffer, position: number, budget: number): number {
     const bytes = Math.min(READ_BYTES_MAX, Math.max(0, budget) + READ_SLACK_BYTES);
@@ -277,7 +280,9 @@ export class StoredLog {
     return indexEntries;
   }
 
-  /** Returns the last index entry that satisfies `fits`, or the first index entry if none does. */
+  /**
+   * Returns the last index entry that satisfies `fits`. If no index entry matches, returns the first index entry.
+   */
   #lastIndexEntry(
     segment: Segment,
     indexEntries: Buffer,
@@ -290,7 +295,7 @@ export class StoredLog {
     );
   }
 
-  /** Returns an upper bound on the .log position at which the entries below `index` end. */
+  /** Returns an upper bound on the end position, in the .log file, of the entries before `index`. */
   #endPositionOf(segment: Segment, indexEntries: Buffer, index: LogIndex): number {
     const nth = this.#countIndexEntries(segment, indexEntries, (indexEntry) => indexEntry.index < index);
     return nth * INDEX_ENTRY_BYTES < indexEntries.length
@@ -330,12 +335,13 @@ export class StoredLog {
   }
 
   /**
-   * Skips unrelated frames in a hard-linked journal file. Returns the next position at which to look for the entry,
-   * or undefined if the entry should be at the given position and is therefore corrupt.
+   * Skips unrelated frames while searching a hard-linked journal file for an entry.
    *
-   * @param indexEntries The segment's index. If undefined, one frame is skipped at a time, which fails at a corrupt
-   * header.
+   * @param indexEntries The segment's index. Without an index, frames are skipped one at a time, and a corrupt
+   * header cannot be skipped.
    * @param at Position in `bytes` that corresponds to the given file position.
+   * @returns The next file position to check. Undefined if nothing can be skipped, which means that the entry is
+   * corrupt.
    */
   skipOtherFrames(
     segment: Segment,
@@ -372,11 +378,11 @@ export class StoredLog {
   }
 
   /**
-   * Decodes the frame at position `at` of a buffer read from a segment. The frame must hold the entry at `index`,
-   * or in a compacted segment the next remaining entry.
+   * Decodes the frame at position `at` of a buffer read from a segment. The frame must contain the entry at
+   * `index`. In a compacted segment, it may instead contain the next retained entry.
    *
-   * @returns The entry, the number of bytes needed if the buffer ends inside the frame, or undefined if the frame
-   * is invalid.
+   * @returns The decoded entry. If the buffer ends inside the frame, returns the number of bytes needed. If the
+   * frame is invalid, returns undefined.
    * @throws DATA_DIRECTORY_UNUSABLE if the frame has an unsupported format.
    */
   frameAt(

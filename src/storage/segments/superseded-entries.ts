@@ -1,17 +1,18 @@
 /**
- * Tracks journal entries that are superseded by a later durable frame: a snapshot that covers them, or the deletion
- * of their Raft group. Recovery always replays that frame, so these entries are never read again.
+ * Tracks superseded journal entries. An entry is superseded when a later durable frame makes it obsolete: either a
+ * snapshot that covers the entry, or a DROP_GROUP frame for its Raft group. Recovery always replays the later
+ * frame, so a superseded entry is never read again.
  *
- * Superseded entries do not need to be copied into segments, and a segment that contains only such entries can be
- * truncated before the copier reaches the superseding frame. Record deletion can therefore free space even when the
- * disk is too full for copying.
+ * Superseded entries are not copied into segments. A segment that contains only superseded entries can be truncated
+ * before the copier reaches the later frame. Deleting records can therefore free space even when the disk is too
+ * full for copying.
  */
 import { asLogIndex, type RaftGroupId, type LogIndex } from '../../raft/types.js';
 
 export class SupersededEntries {
   /** Log index of the newest durable snapshot of each Raft group. */
   readonly #snapshots = new Map<RaftGroupId, LogIndex>();
-  /** Number of durable DROP_GROUP frames per Raft group that the copier has not reached yet. */
+  /** For each Raft group, the number of durable DROP_GROUP frames that the segment copier has not processed yet. */
   readonly #dropsAhead = new Map<RaftGroupId, number>();
 
   /** Records that a Raft group has a durable snapshot at `index`. Snapshot indexes never decrease. */
@@ -33,7 +34,7 @@ export class SupersededEntries {
   }
 
   /**
-   * Returns the log index up to which the entries being copied are superseded, or Infinity if the Raft group was
+   * Returns the log index of the Raft group's last superseded entry, or Infinity if the group being copied was
    * dropped.
    */
   upTo(group: RaftGroupId): number {

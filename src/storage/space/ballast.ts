@@ -1,7 +1,7 @@
 /**
  * The ballast is a zero-filled file that reserves disk space. It is truncated when a journal or checkpoint write
- * fails on a full disk. The broker can then still vote and persist the record deletions that free space, even if
- * another broker or program filled the disk. The file grows back when space is available.
+ * fails because the disk is full. The released space lets the broker persist Raft votes and record deletions, even
+ * if another process filled the disk. The file grows again when space is available.
  *
  * The ballast reserves no space on a file system that compresses zeros.
  */
@@ -10,7 +10,10 @@ import { zeros } from '../format/journal-file.js';
 import { attempt, isOutOfSpace } from '../fs/storage-errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 
-/** Number of steps in which the ballast grows to its full size. Small steps avoid delaying journal writes. */
+/**
+ * Number of increments used to grow the ballast file to its target size. Small increments avoid delaying journal
+ * writes.
+ */
 const GROWTH_STEPS = 8;
 /** Extra bytes released in addition to the size of a write, because file system metadata also needs space. */
 const SPARE_BYTES = 1_048_576;
@@ -18,7 +21,7 @@ const SPARE_BYTES = 1_048_576;
 export interface BallastOptions {
   readonly fileSystem: FileSystem;
   readonly path: string;
-  /** Full size of the ballast file in bytes. 0 disables the ballast. */
+  /** Target size of the ballast file in bytes. 0 disables the ballast. */
   readonly bytesMax: number;
 }
 
@@ -47,18 +50,19 @@ export class Ballast {
     this.#bytes = await attempt('fstat', path, () => file.size());
   }
 
-  /** Current size of the ballast, which is the space that can be released. */
+  /** Current size of the ballast file in bytes. This much disk space can be released. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Number of bytes by which the ballast is below its full size. */
+  /** The target size of the ballast file minus its current size, in bytes. */
   get missingBytes(): number {
     return Math.max(0, this.#options.bytesMax - this.#bytes);
   }
 
   /**
-   * Grows the ballast by one step. Does nothing if it has its full size or is already growing.
+   * Grows the ballast file by one increment. Does nothing if the file has reached its target size or is already
+   * growing.
    *
    * @throws STORAGE_FAILED
    */
@@ -75,7 +79,7 @@ export class Ballast {
           this.#bytes += step;
         } catch (error) {
           if (!(error instanceof BellwetherError) || !isOutOfSpace(error)) throw error;
-          // Discard the partially written step.
+          // Discard the partially written increment.
           await this.#truncateTo(file, this.#bytes);
         }
       });
@@ -85,7 +89,8 @@ export class Ballast {
   }
 
   /**
-   * Shrinks the ballast to free enough disk space for a write of `bytes`, or as much as is available.
+   * Shrinks the ballast file to free disk space for a write of `bytes` bytes. If the ballast is too small, releases
+   * all of it.
    *
    * @returns False if no space could be released.
    * @throws STORAGE_FAILED
@@ -103,8 +108,8 @@ export class Ballast {
   }
 
   /**
-   * Truncates the ballast file. Returns false if truncation itself needs unavailable space, as on a copy-on-write
-   * file system.
+   * Truncates the ballast file. Returns false if the truncation fails because the disk is full, which can happen on
+   * a copy-on-write file system.
    */
   async #truncateTo(file: StorageFile, bytes: number): Promise<boolean> {
     try {

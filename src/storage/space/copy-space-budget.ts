@@ -1,6 +1,7 @@
 /**
- * Decides whether there is enough disk space to copy a journal file into segments, and how much ballast to release
- * for the copy. Using ballast is worthwhile because the journal file is deleted after it has been copied.
+ * Decides whether there is enough disk space to copy a journal file into segments. Also decides how much reserved
+ * space to release from the ballast file for the copy. The space is regained when the copied journal file is
+ * deleted.
  */
 import type { Ballast } from './ballast.js';
 import { checkpointPath } from '../segments/checkpoint.js';
@@ -9,7 +10,7 @@ import { BellwetherError } from '../../errors/bellwether-error.js';
 
 /** Minimum disk space that must remain free after a copy. */
 const FREE_BYTES_MIN = 16_777_216;
-/** Maximum size of a copy that is attempted regardless of the free disk space. */
+/** Copies up to this size are attempted regardless of the free disk space. */
 const SMALL_COPY_BYTES = 1_048_576;
 
 export class CopySpaceBudget {
@@ -20,7 +21,7 @@ export class CopySpaceBudget {
     this.#ballast = ballast;
   }
 
-  /** Sets the free disk space in bytes if it is low, or undefined if it is sufficient. */
+  /** Updates the free disk space. Pass the number of free bytes if space is low, and undefined otherwise. */
   setFreeBytes(freeBytes: number | undefined): void {
     this.#freeBytes = freeBytes;
   }
@@ -35,11 +36,12 @@ export class CopySpaceBudget {
   }
 
   /**
-   * Returns whether there is enough disk space for a copy.
+   * Returns whether there is enough disk space to copy a journal file into segments.
    *
-   * @param wantedBytes Returns the size of the copy, or a cheap upper bound if its argument is true.
-   * @param releasedBytes Ballast released for this copy, or 0. If ballast was released, the copy must fit within
-   * it.
+   * @param wantedBytes Returns the size of the copy. If `isEstimate` is true, it returns a cheap upper bound
+   * instead.
+   * @param releasedBytes Number of ballast bytes released for this copy. If not 0, the copy must fit within this
+   * size.
    */
   allows(wantedBytes: (isEstimate: boolean) => number, releasedBytes: number): boolean {
     const freeBytes = this.#freeBytes ?? Infinity;
@@ -50,11 +52,12 @@ export class CopySpaceBudget {
   }
 
   /**
-   * Releases ballast for a copy. The copy may use at most half of the ballast, or at most `SMALL_COPY_BYTES` if low
-   * disk space has not been reported.
+   * Releases disk space from the ballast file for copying a journal file. If disk space is reported as low, the
+   * copy may use at most half of the ballast. Otherwise it may use at most `SMALL_COPY_BYTES`.
    *
    * @param wantedBytes Size of the copy, or undefined if no copy is waiting for space.
-   * @param isCheckpointDue Whether a checkpoint failed on a full disk, in which case ballast is also released.
+   * @param isCheckpointDue Whether a checkpoint failed because the disk is full. If true, space is released even
+   * without a copy.
    * @returns The number of bytes released, or 0.
    */
   async releaseBallast(wantedBytes: number | undefined, isCheckpointDue: boolean): Promise<number> {
@@ -70,8 +73,9 @@ export class CopySpaceBudget {
 }
 
 /**
- * Returns whether an error is a retryable disk-full error. A failed fsync is not retryable, because it is unknown
- * which data was written. The exception is the temporary checkpoint file, which a retry rewrites completely.
+ * Returns whether an error is a retryable disk-full error. A failed fsync is normally not retryable, because it is
+ * unknown which data was written. An fsync of the temporary checkpoint file is retryable, because the retry
+ * rewrites the whole file.
  */
 export function isRetryableDiskFull(error: unknown): boolean {
   if (!(error instanceof BellwetherError)) return false;

@@ -1,7 +1,7 @@
 /**
- * Retries a journal write that failed on a full disk until it succeeds or is aborted. The retry is immediate if
- * space could be released from the ballast, and otherwise follows a backoff. The write has not been acknowledged,
- * so a full disk causes only a delay.
+ * Retries a journal write that failed because the disk is full, until the write succeeds or is aborted. If the
+ * ballast file can release space, the retry is immediate. Otherwise the retry waits for a backoff. The write has
+ * not been acknowledged yet, so a full disk only delays it.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 
@@ -9,7 +9,7 @@ import type { Ballast } from './ballast.js';
 import { isOutOfSpace } from '../fs/storage-errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 
-/** Backoff before retrying a write that failed on a full disk. */
+/** Backoff before retrying a write that failed because the disk is full. */
 const RETRY_BACKOFF_MS = 250;
 
 export class DiskFullRetry {
@@ -19,15 +19,18 @@ export class DiskFullRetry {
   #wasFull = false;
 
   /**
-   * @param ballast Releases disk space for a write, or reports that none is left.
-   * @param pause Resolves when the write should be retried. Defaults to a delay of 250 ms.
+   * @param ballast The ballast file, which releases reserved disk space for a write.
+   * @param pause Backoff function that resolves when the write should be retried. Defaults to a delay of 250 ms.
    */
   constructor(ballast: Pick<Ballast, 'release'>, pause: () => Promise<void> = () => delay(RETRY_BACKOFF_MS)) {
     this.#ballast = ballast;
     this.#pause = pause;
   }
 
-  /** Whether a write is waiting for disk space, or has had to wait since the free space was last checked. */
+  /**
+   * Whether the disk is full. True if a write is waiting for disk space, or if any write has waited since the last
+   * call to `freeSpaceChecked`.
+   */
   get isFull(): boolean {
     return this.#isWaiting || this.#wasFull;
   }

@@ -1,18 +1,18 @@
 /**
- * A pool of obsolete journal files for recycling. A synced write is faster when it overwrites existing data than
- * when it extends a file.
+ * A pool of obsolete journal files for recycling. An O_DSYNC write or an fsync is faster when it overwrites
+ * existing data than when it extends a file.
  *
- * A spare file keeps its old name, whose sequence number precedes the checkpoint, so recovery never replays it.
- * Recovery deletes all spare files, because a crash during a rename can leave one file under both its old and new
- * names.
+ * A spare file keeps its old name. The sequence number in that name precedes the checkpoint, so recovery never
+ * replays the file. Recovery deletes all spare files, because a crash during a rename can leave a file under both
+ * its old and new names.
  */
 import type { FileSystem } from '../fs/file-system.js';
 import { type JournalFile, retireJournalFile } from '../format/journal-file.js';
 import { attempt } from '../fs/storage-errors.js';
 
 /**
- * Maximum number of spare files. Under load two are used between checkpoints, and the third covers a late
- * checkpoint.
+ * Maximum number of spare journal files. Under load, two files are recycled per checkpoint interval. The third file
+ * is needed when a checkpoint is late.
  */
 const SPARE_FILES_MAX = 3;
 /**
@@ -31,7 +31,7 @@ export class SpareFiles {
   readonly #fileBytes: number;
   readonly #files: SpareFile[] = [];
 
-  /** @param fileBytes Size at which a journal file is full. */
+  /** @param fileBytes Target size of a journal file. */
   constructor(fileSystem: FileSystem, fileBytes: number) {
     this.#fileSystem = fileSystem;
     this.#fileBytes = fileBytes;
@@ -42,16 +42,16 @@ export class SpareFiles {
     return this.#files.shift();
   }
 
-  /** Returns a spare file to the pool if it was taken but not renamed. */
+  /** Puts an unused spare file back into the pool. The file must not have been renamed. */
   putBack(spare: SpareFile): void {
     this.#files.unshift(spare);
   }
 
   /**
-   * Closes a journal file that a durable checkpoint covers, and either adds it to the pool or deletes it. Hard
-   * links to the file that are in use as segments are unaffected.
+   * Closes an obsolete journal file, and either adds the file to the pool or deletes it. A durable checkpoint must
+   * cover the file. Segments that are hard links to the file are unaffected.
    *
-   * @param isSpaceLow Whether disk space is low, in which case the file is always deleted.
+   * @param isSpaceLow Whether disk space is low. If true, the file is always deleted.
    * @throws STORAGE_FAILED
    */
   async retire(file: JournalFile, isSpaceLow: boolean): Promise<void> {
