@@ -32,7 +32,9 @@ describe('a snapshot at an entry of the log', () => {
       expect(membershipsText(each)).toEqual([]);
       expect([each.termAt(asLogIndex(4)), each.termAt(asLogIndex(5))]).toEqual([2, 2]);
       expect(() => each.termAt(asLogIndex(3))).toThrow('a term lookup must be within the log');
-      expect(() => each.entries(asLogIndex(4), asLogIndex(5), 1)).toThrow('a read must be within the log');
+      expect(() => each.entries(asLogIndex(4), asLogIndex(5), 1)).toThrow(
+        'the range to read must be within the log',
+      );
     }
     expect(again.hardState.commit).toBe(4);
   });
@@ -184,7 +186,7 @@ describe('what a group must keep', () => {
   it('a snapshot of a later term than the group, or in the place of a committed entry, is a defect', async () => {
     const late = await fiveEntries();
     expect(() => late.writer.install(snapshotOf(9, 3))).toThrow(
-      'a term must be submitted before its snapshot',
+      'a term must be submitted before a snapshot with that term',
     );
     const conflicting = await fiveEntries();
     conflicting.writer.state(2, undefined, 5);
@@ -197,7 +199,7 @@ describe('what a group must keep', () => {
     const { disk, writer } = await fiveEntries();
     writer.install(snapshotOf(9, 2, '', 'n1'));
     expect(() => writer.append(entry(11, 2))).toThrow('log entries must be contiguous');
-    expect(() => writer.append(entry(9, 2))).toThrow('truncation must be within the log');
+    expect(() => writer.append(entry(9, 2))).toThrow('the truncation index must be within the log');
     writer.state(3, 'n1', 2);
     await settle();
     expect((await recovered(disk)).hardState).toMatchObject({ term: 3, commit: 9 });
@@ -207,9 +209,9 @@ describe('what a group must keep', () => {
     const { journal, writer } = await fiveEntries();
     const snapshot = snapshotOf(5, 2, '', 'n1', 'n2');
     const write = { kind: 'snapshot', group: GROUP, snapshot } as const;
-    expect(() => journal.submit([write])).toThrow('in the order it was installed');
+    expect(() => journal.submit([write])).toThrow('in the order they were added to the log');
     writer.log.append([entry(6, 2)]);
     writer.log.install(snapshot);
-    expect(() => journal.submit([write])).toThrow('in the order it was installed');
+    expect(() => journal.submit([write])).toThrow('in the order they were added to the log');
   });
 });

@@ -185,7 +185,9 @@ describe('rules of submission', () => {
   it('a term goes before its entries (B13), and never falls', async () => {
     const { journal } = await freshJournal();
     const writer = new GroupWriter(journal, 1);
-    expect(() => writer.append(entry(1, 1))).toThrow('a term must be submitted before its entries');
+    expect(() => writer.append(entry(1, 1))).toThrow(
+      'a term must be submitted before any entry with that term',
+    );
     writer.state(5);
     expect(() => writer.state(4)).toThrow('the term must not decrease');
   });

@@ -84,8 +84,12 @@ describe('reading', () => {
 
   it('outside the log is a defect', async () => {
     const { log } = await writtenLog(0, ['a']);
-    expect(() => log.entries(asLogIndex(0), asLogIndex(1), 1)).toThrow('a read must be within the log');
-    expect(() => log.entries(asLogIndex(1), asLogIndex(3), 1)).toThrow('a read must be within the log');
+    expect(() => log.entries(asLogIndex(0), asLogIndex(1), 1)).toThrow(
+      'the range to read must be within the log',
+    );
+    expect(() => log.entries(asLogIndex(1), asLogIndex(3), 1)).toThrow(
+      'the range to read must be within the log',
+    );
     expect(() => log.termAt(asLogIndex(2))).toThrow('a term lookup must be within the log');
     expect(log.termAt(asLogIndex(0))).toBe(0);
   });
