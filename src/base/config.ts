@@ -1,9 +1,8 @@
-/**
- * Default broker addresses, and parsing of the addresses, names and settings given in flags or environment
- * variables.
- */
+/** Defines the default broker addresses. Parses and validates values from flags and environment variables. */
 
-/** Default ports, broker count and data directory of the local cluster that `bellwether up` and `npm start` run. */
+/**
+ * Defaults for the local cluster: ports, broker count and data directory. Used by `bellwether up` and `npm start`.
+ */
 export const LOCAL_CLUSTER = {
   host: '127.0.0.1',
   clientPort: 7001,
@@ -15,8 +14,8 @@ export const LOCAL_CLUSTER = {
 } as const;
 
 /**
- * Default bootstrap list, as comma-separated HOST:PORT. Includes every local broker, so that any one of them can be
- * down.
+ * Default bootstrap list, as comma-separated HOST:PORT addresses. It includes every local broker, so that clients
+ * can connect while a broker is down.
  */
 export const DEFAULT_BOOTSTRAP = Array.from(
   { length: LOCAL_CLUSTER.brokers },
@@ -27,7 +26,7 @@ export const DEFAULT_CLUSTER_NAME = 'bellwether';
 const PORT_MAX = 65_535;
 
 const BROKER_NAME = /^[A-Za-z0-9._-]{1,64}$/;
-/** User name of unauthenticated clients. This user has no permissions unless they are granted explicitly. */
+/** User name of unauthenticated clients. This user has only explicitly granted permissions. */
 export const ANONYMOUS = 'anonymous';
 const HOST_NAME = /^[A-Za-z0-9._-]{1,253}$/;
 const USER_NAME = /^[A-Za-z0-9._@-]{1,64}$/;

@@ -1,6 +1,6 @@
 /**
- * CRC-32C (Castagnoli), the checksum of Kafka record batches. The default implementation uses lookup tables. A
- * faster one can be installed with `setCrc32cImplementation`.
+ * CRC-32C (Castagnoli), the checksum of Kafka record batches. The default implementation uses lookup tables. Call
+ * `setCrc32cImplementation` to install a faster implementation.
  */
 import { invariant } from './invariant.js';
 
@@ -30,8 +30,8 @@ const CHECK_VALUE = 0xe3069283;
 let computeFast: ((bytes: Uint8Array) => number) | undefined;
 
 /**
- * Verifies `compute` against the standard check value and uses it for large inputs. Pass undefined to use only the
- * lookup tables.
+ * Installs `compute` as the CRC-32C implementation for large inputs, after verifying it against the standard check
+ * value. Pass undefined to use only the lookup tables.
  */
 export function setCrc32cImplementation(compute: ((bytes: Uint8Array) => number) | undefined): void {
   const isRight = compute === undefined || compute(CHECK_INPUT) === CHECK_VALUE;

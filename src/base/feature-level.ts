@@ -1,9 +1,10 @@
 /**
- * Feature levels, which version the storage, log and inter-broker formats (Kafka: `metadata.version`).
+ * Feature levels version the storage, log and inter-broker formats, like Kafka's `metadata.version`.
  *
- * The cluster metadata stores the active feature level. The level is raised only after every broker supports the
- * next one (broker/metadata/feature-levels.ts), and brokers do not write or send a new format before then. Brokers of two
- * consecutive releases can therefore run together, and a broker can be downgraded until the level is raised.
+ * The cluster metadata stores the active feature level. The controller raises the level only after every broker
+ * supports the next level (broker/metadata/feature-levels.ts). Brokers do not write or send a new format until its
+ * level is active. This allows rolling upgrades between consecutive releases. A broker can be downgraded until the
+ * level is raised.
  */
 
 /** Feature level of the first release. Assumed for brokers that do not report a level. */

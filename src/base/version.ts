@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 
 /**
- * Returns the version from package.json, which has the same relative path in a Git checkout and in an installed
- * package.
+ * Returns the version from package.json. The relative path to that file is the same in a Git checkout and in an
+ * installed package.
  */
 export function packageVersion(): string {
   const root = import.meta.url.endsWith('.ts') ? '../../' : '../../../';

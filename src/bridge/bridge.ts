@@ -44,8 +44,7 @@ export interface BridgeOptions {
  * Serves requests until the input ends, waits for in-flight requests, and closes the cluster. Never rejects:
  * invalid input causes an error reply or a log message.
  *
- * @returns The exit code, which is 1 if the input had non-blank lines but none was a message that could be replied
- * to.
+ * @returns Exit code 1 if the input contained invalid lines and no valid request, otherwise 0.
  */
 export async function runBridge(options: BridgeOptions): Promise<0 | 1> {
   return new Bridge(options).run();
@@ -90,8 +89,8 @@ class Bridge {
   }
 
   /**
-   * Logs why a line is ignored. Before the first request, only the first invalid line is logged, because such lines
-   * usually have a common cause, such as a wrong encoding.
+   * Logs why a line is ignored. Until a valid request arrives, only the first invalid line is logged. Invalid lines
+   * at the start of the input usually share one cause, such as a wrong encoding.
    */
   #ignore(reason: string): void {
     if (!this.#hasRequest) this.#ignored += 1;

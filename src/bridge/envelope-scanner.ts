@@ -22,7 +22,10 @@ const CHARACTER = {
 
 const NULL = Buffer.from('null');
 
-/** Scans one line byte by byte, which is safe in UTF-8 because all JSON structural characters are ASCII. */
+/**
+ * Scans one line byte by byte. Decoding the UTF-8 first is unnecessary because all JSON structural characters are
+ * ASCII.
+ */
 export class EnvelopeScanner {
   readonly #outer = new Map<string, string>();
   readonly #body = new Map<string, string>();
@@ -33,7 +36,7 @@ export class EnvelopeScanner {
   #isEscaped = false;
   /** Bytes of the current or most recent string or literal. */
   #token: number[] = [];
-  /** Name of the member whose value is expected next. Undefined if a member name is expected. */
+  /** Name of the JSON property whose value comes next. Undefined if the scanner expects a property name next. */
   #name: string | undefined;
 
   push(bytes: Uint8Array): void {
@@ -72,7 +75,7 @@ export class EnvelopeScanner {
       case CHARACTER.OPEN_OBJECT:
       case CHARACTER.OPEN_LIST:
         if (this.#depth === 1) this.#isInBody = this.#name === 'body' && byte === CHARACTER.OPEN_OBJECT;
-        this.#token = [...NULL]; // Record a nested object or array as null, because only its presence matters.
+        this.#token = [...NULL]; // Record a nested object or array as null. The reply depends only on whether the field is present.
         this.#endMember();
         this.#depth += 1;
         return;
@@ -98,8 +101,8 @@ export class EnvelopeScanner {
   }
 
   /**
-   * Appends a byte to the current token. An oversized token is truncated one byte past the limit, which makes it
-   * invalid JSON.
+   * Appends a byte to the current token. An oversized token is truncated to `FIELD_BYTES_MAX` + 1 bytes, so that it
+   * fails to parse as JSON.
    */
   #appendToToken(byte: number): void {
     if (this.#token.length <= FIELD_BYTES_MAX) this.#token.push(byte);

@@ -4,7 +4,7 @@
 import { messageOf } from './maelstrom-errors.js';
 import { memberSource } from './json-source.js';
 
-/** A message with a valid `src` and `msg_id`, which are required to send a reply. */
+/** A message with a valid `src` and `msg_id`. Both fields are required to send a reply. */
 export interface Request {
   readonly src: string;
   /** Destination node ID. Undefined if `dest` is missing or not a string. */
@@ -12,7 +12,7 @@ export interface Request {
   readonly msgId: number;
   /** Message type. Undefined if `body.type` is missing or not a string. */
   readonly type: string | undefined;
-  /** Whether the message is itself a reply. */
+  /** Whether the message is a reply to an earlier message. */
   readonly isReply: boolean;
   readonly body: Readonly<Record<string, unknown>>;
   /** Returns the exact JSON source text of a body field, or undefined if the field is missing. */

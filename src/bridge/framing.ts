@@ -16,7 +16,10 @@ const UTF16 = 'the input is UTF-16, but messages must be UTF-8';
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 
-/** One input line: its text, the envelope of an oversized line, a blank line, or a decoding error. */
+/**
+ * One input line. A frame is a text line, the envelope fields of an oversized line, a blank line, or a decoding
+ * error.
+ */
 export type Frame =
   | { readonly kind: 'line'; readonly text: string }
   | { readonly kind: 'too_long'; readonly envelope: string }
@@ -34,7 +37,7 @@ export class LineSplitter {
   /** Scanner for the current line. Set only if the line exceeds the size limit. */
   #skipped: EnvelopeScanner | undefined;
 
-  /** Consumes `chunk` and yields the lines that it completes. */
+  /** Consumes `chunk` and yields each complete line. */
   *push(chunk: Uint8Array): Generator<Frame> {
     let start = 0;
     while (start < chunk.length) {
@@ -98,8 +101,8 @@ export class LineSplitter {
 }
 
 /**
- * Yields the lines of a stream, and reads more input only when the consumer requests it. Throws if the stream
- * fails.
+ * Yields the lines of a stream. Applies backpressure by reading input only when the caller requests the next line.
+ * Throws if the stream fails.
  */
 export async function* readFrames(input: AsyncIterable<Uint8Array | string>): AsyncGenerator<Frame> {
   const splitter = new LineSplitter();

@@ -20,7 +20,7 @@ export interface HandlerContext {
 /** Serves one request. Rejects with BridgeError or BellwetherError. */
 export type Handler = (request: Request, dependencies: Omit<HandlerContext, 'source'>) => Promise<Reply>;
 
-/** Creates a handler that validates the request body against `schema` and passes the result to `serve`. */
+/** Creates a handler that validates the request body against `schema` and passes the parsed body to `serve`. */
 export function handler<Schema extends z.ZodType>(
   schema: Schema,
   serve: (body: z.output<Schema>, context: HandlerContext) => Promise<Reply>,

@@ -1,4 +1,4 @@
-/** Registry of the message types that require an initialized cluster. */
+/** Registry of handlers for the message types that are valid only after `init`. */
 import type { Handler } from './handler.js';
 import { commitOffsets, listCommittedOffsets, poll, send } from './kafka-workload.js';
 import { fetch, metadataRequest, partitionFailover, partitionLeader, produce } from './partition-messages.js';

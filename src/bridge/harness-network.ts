@@ -1,6 +1,7 @@
 /**
  * Applies the test harness's simulated network partitions to the inter-broker links. Nodes send heartbeats to each
- * other through the harness, and the link to a peer is cut while its heartbeats do not arrive.
+ * other through the harness. When a peer's heartbeats stop arriving, the link to that peer is disconnected until
+ * they resume.
  */
 
 /** Message type of the heartbeats that nodes send through the harness. Heartbeats get no reply. */
@@ -10,8 +11,8 @@ export const HEARTBEAT_TYPE = 'greeting';
 const HEARTBEAT_INTERVAL_MS = 100;
 
 /**
- * Heartbeat timeout after which the link to a peer is cut. It is long enough that latency is not mistaken for a
- * network partition.
+ * Heartbeat timeout. The link to a peer is disconnected if no heartbeat arrives within this time. The timeout is
+ * long enough that latency is not mistaken for a network partition.
  */
 const HEARTBEAT_TIMEOUT_MS = 1_000;
 
@@ -25,8 +26,8 @@ export interface NodeLinks {
 export class HarnessNetwork {
   readonly #links: NodeLinks;
   /**
-   * Time of the last heartbeat from each peer. A peer that has never sent one is not disconnected, because the
-   * harness may not deliver messages between nodes.
+   * Time of the last heartbeat from each peer. A peer is not disconnected before its first heartbeat, because the
+   * harness might not support node-to-node messages.
    */
   readonly #lastHeartbeatMs = new Map<string, number>();
   readonly #severed = new Set<string>();
@@ -40,7 +41,7 @@ export class HarnessNetwork {
     }, HEARTBEAT_INTERVAL_MS);
   }
 
-  /** Records a heartbeat from `peer` and restores the link if it was cut. */
+  /** Records a heartbeat from `peer` and restores the link to the peer if the link was disconnected. */
   heartbeatReceived(peer: string): void {
     if (!this.#links.peers.includes(peer)) return;
     this.#lastHeartbeatMs.set(peer, performance.now());

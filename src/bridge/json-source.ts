@@ -1,18 +1,19 @@
 /**
- * Extracts the exact source text of a JSON member, so that numbers that JavaScript would round are preserved. The
- * input must be valid JSON. The scanner is not recursive, so deep nesting cannot overflow the stack.
+ * Extracts the exact source text of a JSON property. This preserves numbers that would lose precision as JavaScript
+ * numbers. The input must be valid JSON. The scanner is not recursive, so deep nesting cannot overflow the stack.
  */
 import { invariant } from '../base/invariant.js';
 
 interface Span {
   /** Index of the first character of the value. */
   readonly start: number;
-  /** Index after the last character of the value. */
+  /** End index of the value (exclusive). */
   readonly end: number;
 }
 
 /**
- * Returns the source text of the member at `path`, such as `['body', 'value']`, or undefined if it does not exist.
+ * Returns the source text of the JSON property at `path`, such as `['body', 'value']`. Returns undefined if the
+ * property does not exist.
  */
 export function memberSource(text: string, path: readonly string[]): string | undefined {
   let span: Span = { start: skipSpace(text, 0), end: text.length };
@@ -24,7 +25,7 @@ export function memberSource(text: string, path: readonly string[]): string | un
   return text.slice(span.start, span.end);
 }
 
-/** Returns the index after the string literal that starts at `start`. */
+/** Returns the end index (exclusive) of the string literal that starts at `start`. */
 export function stringEnd(text: string, start: number): number {
   for (let index = start + 1; index < text.length; index++) {
     if (text[index] === '"') return index + 1;
@@ -33,7 +34,7 @@ export function stringEnd(text: string, start: number): number {
   return unfinished();
 }
 
-/** Returns the index after the number, boolean or null literal that starts at `start`. */
+/** Returns the end index (exclusive) of the number, boolean or null literal that starts at `start`. */
 export function literalEnd(text: string, start: number): number {
   let index = start;
   while (index < text.length && !endsLiteral(text[index])) index++;

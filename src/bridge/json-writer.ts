@@ -1,8 +1,8 @@
 /**
- * Serializes replies as JSON with the separators ", " and ": ", and preserves member order.
+ * Serializes replies as JSON with the separators ", " and ": ", and preserves property order.
  *
- * The format matches Python's `json.dumps` with `ensure_ascii=False`. Non-ASCII characters are written as UTF-8,
- * which is easier to read and parses to the same value. Lone surrogates are escaped because UTF-8 cannot encode
+ * The format matches Python's `json.dumps` with `ensure_ascii=False`. Non-ASCII characters are written unescaped
+ * for readability, which does not change the parsed value. Lone surrogates are escaped because UTF-8 cannot encode
  * them. Control characters are escaped so that each message stays on one line.
  */
 import { invariant } from '../base/invariant.js';
@@ -18,8 +18,8 @@ export class RawJson {
 }
 
 /**
- * A serializable value. Use a Map for an object with user-supplied keys, because a Map preserves the order of any
- * keys.
+ * A serializable value. Use a Map for an object with user-supplied keys, because a Map preserves insertion order
+ * even for numeric keys.
  */
 export type Json =
   | null

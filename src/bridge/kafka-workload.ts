@@ -1,6 +1,6 @@
 /**
- * Handlers for the four message types of Maelstrom's kafka workload. Each key maps to a topic with one partition,
- * and all offsets are committed under one consumer group. See Maelstrom's doc/workloads.md, "Workload: Kafka".
+ * Handlers for the four message types of Maelstrom's kafka workload. Each key maps to a single-partition topic. All
+ * offsets are committed under one consumer group. See Maelstrom's doc/workloads.md, "Workload: Kafka".
  */
 import type { BellwetherClient, CommittedOffset, PartitionRef } from '../client/types/types.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
@@ -14,7 +14,7 @@ import { topicOfKey } from './maelstrom-topic.js';
 import { commitOffsetsBody, listCommittedOffsetsBody, pollBody, sendBody } from './messages.js';
 import { fromRecordBytes, toRecordBytes } from './record-json.js';
 
-/** Consumer group ID under which the offsets of all Maelstrom clients are committed. */
+/** Consumer group ID for the offset commits of all Maelstrom clients. */
 const CONSUMER_GROUP = 'maelstrom';
 
 /** Returns the partition that stores the messages of a key. The key must have passed schema validation. */
@@ -44,7 +44,10 @@ const POLL_RECORDS_MAX = 500;
 /** Maximum number of bytes to fetch per key in one poll. */
 const POLL_KEY_SIZE_MAX_BYTES = 256 * 1024;
 
-/** Size of a poll reply after which the remaining keys are omitted. The client can read them in a later poll. */
+/**
+ * Soft size limit of a poll reply. When the reply reaches this size, the remaining keys are omitted. The client can
+ * read those keys in a later poll.
+ */
 const POLL_SIZE_MAX_BYTES = 1024 * 1024;
 
 /** Maximum number of keys that one poll fetches concurrently. */
@@ -102,15 +105,15 @@ async function pollKey(
 }
 
 /**
- * Returns whether a fetch failed because the offset is past the log end. An offset below the log start offset
- * remains an error, because an empty result would make the client poll that offset forever.
+ * Returns whether a fetch failed because the offset is past the log end offset. An offset below the log start
+ * offset remains an error, because an empty result would make the client poll that offset forever.
  */
 function isBeyondEnd(error: unknown, offset: number): boolean {
   if (!(error instanceof BellwetherError) || error.reason !== 'OFFSET_OUT_OF_RANGE') return false;
   return offset >= Number(error.metadata['log_start_offset'] ?? 0);
 }
 
-/** Maximum number of concurrent calls when offsets are committed or fetched separately for each key. */
+/** Maximum number of concurrent per-key offset commits or offset fetches. */
 const OFFSET_CONCURRENCY_MAX = 8;
 
 /**
@@ -131,7 +134,7 @@ export const commitOffsets = handler(commitOffsetsBody, async ({ offsets }, cont
 });
 
 /**
- * Commits all offsets in one call. If a key is unknown, retries each offset separately, which is safe because
+ * Commits all offsets in one call. If a key is unknown, retries each offset separately. Retrying is safe because
  * offset commits are idempotent.
  */
 async function commit(
@@ -152,7 +155,10 @@ async function commit(
   }
 }
 
-/** Handles `list_committed_offsets` by returning the last processed offset of each key that has one. */
+/**
+ * Handles `list_committed_offsets` by returning the last processed offset of each key. Keys without a committed
+ * offset are omitted.
+ */
 export const listCommittedOffsets = handler(listCommittedOffsetsBody, async ({ keys }, context) => {
   const keyByTopic = new Map(keys.map((key) => [partitionOfKey(key).topic, key]));
   const refs = Array.from(keyByTopic.values(), partitionOfKey);

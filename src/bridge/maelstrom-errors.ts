@@ -1,8 +1,9 @@
 /**
- * Builds error replies, which contain a Maelstrom error code together with the Bellwether error reason and outcome.
+ * Builds error replies. Each reply contains a Maelstrom error code, the Bellwether error reason and the outcome.
  *
- * Maelstrom treats codes 0 and 13 as indefinite, and the other codes as a guarantee that the request had no effect.
- * Errors whose outcome is unknown must therefore map to code 13. See Maelstrom's doc/protocol.md, "Errors".
+ * In Maelstrom, codes 0 and 13 are indefinite: the request may have been applied. All other codes guarantee that
+ * the request had no effect. An error with an unknown outcome must therefore map to code 13. See Maelstrom's
+ * doc/protocol.md, "Errors".
  */
 import { ERROR_TABLE } from '../errors/error-table.js';
 import { BellwetherError, type Reason } from '../errors/bellwether-error.js';
@@ -83,7 +84,9 @@ export const CODE_BY_REASON: Readonly<Record<Reason, MaelstromCode>> = {
   INTERNAL: MAELSTROM_CODE.CRASH,
 };
 
-/** An error with an explicit Maelstrom code, which overrides the code for its reason. */
+/**
+ * An error with an explicit Maelstrom error code. The code takes precedence over the mapping in `CODE_BY_REASON`.
+ */
 export class BridgeError extends Error {
   readonly code: MaelstromCode;
   readonly reason: Reason;
@@ -101,7 +104,7 @@ export function isUnknownTopic(error: unknown): error is BellwetherError {
   return error instanceof BellwetherError && error.reason === 'UNKNOWN_TOPIC_OR_PARTITION';
 }
 
-/** Wraps `error` with the indefinite error code 13, which means that the request may have been applied. */
+/** Wraps `error` with Maelstrom error code 13 (indefinite: the request may have been applied). */
 export function asIndefinite(error: unknown, operation: string): BridgeError {
   return new BridgeError(MAELSTROM_CODE.CRASH, `${operation}: ${messageOf(error)}`, reasonOf(error), error);
 }

@@ -1,6 +1,6 @@
 /**
- * Schedules requests. Requests from the same source run sequentially, and requests from different sources run
- * concurrently, up to a limit. The queue does not inspect message contents.
+ * Schedules requests. Requests from the same source run sequentially. Requests from different sources run
+ * concurrently, up to the in-flight limit. The queue does not inspect message contents.
  */
 import { invariant } from '../base/invariant.js';
 
@@ -32,7 +32,10 @@ export class MessageQueue {
     while (this.#inFlight.size > 0) await this.#waitForCompletion();
   }
 
-  /** Runs `task` after all earlier requests from the same source and the most recent barrier have completed. */
+  /**
+   * Queues `task`. The task starts after the most recent barrier and all earlier requests from `src` have
+   * completed.
+   */
   add(src: string, label: string, task: () => Promise<void>): Promise<void> {
     invariant(
       this.#inFlight.size < this.#inFlightMax,
@@ -50,7 +53,7 @@ export class MessageQueue {
     return done;
   }
 
-  /** Adds a task that must complete before any later request starts, regardless of its source. */
+  /** Adds a barrier task. Later requests from all sources wait until the barrier completes. */
   addBarrier(src: string, label: string, task: () => Promise<void>): Promise<void> {
     this.#barrier = this.add(src, label, task);
     return this.#barrier;

@@ -5,7 +5,7 @@ import { BridgeError, MAELSTROM_CODE } from './maelstrom-errors.js';
 import { topicOfKey } from './maelstrom-topic.js';
 import { BROKERS_MAX, FETCH_RECORDS_MAX, INT32_MAX, TOPIC_NAME_CHARACTERS_MAX } from '../base/limits.js';
 
-/** Maximum number of keys or topics in one request, which is the limit of a single SDK call. */
+/** Maximum number of keys or topics per request. It matches the limit of a single SDK call. */
 export const KEYS_MAX = 1000;
 
 /** Schema for a required field that accepts any JSON value. Undefined means that the field is missing. */
@@ -20,7 +20,7 @@ const topic = matching(
 const partition = integer(0, INT32_MAX);
 const offset = integer(0, Number.MAX_SAFE_INTEGER);
 
-/** Schema for a kafka workload key, which must map to a valid topic name. */
+/** Schema for a key in Maelstrom's kafka workload. The key must map to a valid topic name. */
 const key = z.string(must('a string')).refine((text) => topicOfKey(text) !== undefined, {
   error: `must be valid Unicode and map to a topic name of at most ${TOPIC_NAME_CHARACTERS_MAX} characters`,
 });
@@ -65,8 +65,8 @@ export const sendBody = z.object({ key, msg: anyJson });
 export const pollBody = z.object({ offsets: offsetsByKey(offset) });
 
 /**
- * Body of `commit_offsets`: the last processed offset for each key. The maximum is one below the largest safe
- * integer, because the bridge stores the offset plus 1.
+ * Body of `commit_offsets`: the last processed offset for each key. The maximum offset is `Number.MAX_SAFE_INTEGER
+ * - 1`, because the bridge stores the offset plus 1.
  */
 export const commitOffsetsBody = z.object({
   offsets: offsetsByKey(integer(0, Number.MAX_SAFE_INTEGER - 1)),
@@ -101,7 +101,7 @@ function fieldName(path: readonly PropertyKey[]): string {
   return `body${steps.join('')}`;
 }
 
-/** Returns a Zod error option whose message distinguishes a missing field from an invalid value. */
+/** Returns Zod options that produce different error messages for a missing field and an invalid value. */
 function must(expected: string): { error: (issue: { readonly input?: unknown }) => string } {
   return {
     error: ({ input }) => (input === undefined ? `is missing; must be ${expected}` : `must be ${expected}`),

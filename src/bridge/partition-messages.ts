@@ -86,7 +86,8 @@ export const produce = handler(produceBody, async ({ topic, partition, acks }, c
 });
 
 /**
- * Handles `fetch` by returning committed records from an offset. It does not create topics or wait for new records.
+ * Handles `fetch` by returning committed records, starting at the requested offset. The handler does not create
+ * topics or wait for new records.
  */
 export const fetch = handler(fetchBody, async (body, { client, deadline }) => {
   const { topic, partition, offset, max_records: maxRecords } = body;

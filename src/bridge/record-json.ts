@@ -1,6 +1,6 @@
 /**
- * Converts between JSON values and record keys and values. A value is stored as the UTF-8 bytes of its JSON source
- * text, and JSON null is stored as a null key or value.
+ * Converts JSON to and from the bytes of a record key or value. A JSON value is stored as its source text in UTF-8.
+ * JSON null is stored as a null key or value.
  */
 import { RawJson, type Json } from './json-writer.js';
 
@@ -17,8 +17,8 @@ export function toRecordBytes(source: string | undefined): Uint8Array | undefine
 }
 
 /**
- * Decodes record bytes as JSON. Bytes that are not valid JSON, such as those written by another client, are
- * returned as a UTF-8 string.
+ * Decodes record bytes as JSON. If the bytes are not valid JSON, for example because another client wrote them,
+ * returns them as a UTF-8 string.
  */
 export function fromRecordBytes(bytes: Uint8Array | undefined): Json {
   if (bytes === undefined) return null;

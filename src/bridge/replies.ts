@@ -1,4 +1,4 @@
-/** Writes replies to the output, one per line, with sequential message IDs and backpressure. */
+/** Writes one reply per line to the output stream. Assigns sequential message IDs and applies backpressure. */
 import type { Writable } from 'node:stream';
 import { writeJson, type JsonObject } from './json-writer.js';
 

@@ -1,4 +1,7 @@
-/** Tracks the deadline of one request, so that all of its SDK calls finish before the harness times out. */
+/**
+ * Tracks the deadline of one request, so that all SDK calls for the request finish before the test harness times
+ * out.
+ */
 import type { CallOptions } from '../client/types/types.js';
 
 /** Total timeout for all SDK calls of one request. It is below Maelstrom's client timeout of 5000 ms. */
@@ -9,8 +12,8 @@ export class RequestDeadline {
   readonly #deadlineMs = performance.now() + CALL_TIMEOUT_MS;
 
   /**
-   * Remaining time in milliseconds. It is at least 1, so that a call made after the deadline fails with the SDK's
-   * own timeout error.
+   * Remaining time in milliseconds. The minimum is 1, so that a call made after the deadline fails with the SDK's
+   * timeout error.
    */
   get remainingMs(): number {
     return Math.max(1, Math.ceil(this.#deadlineMs - performance.now()));

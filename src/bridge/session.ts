@@ -9,18 +9,21 @@ import { BridgeError, MAELSTROM_CODE, messageOf } from './maelstrom-errors.js';
 import { initBody, parseBody } from './messages.js';
 import type { Reply } from './replies.js';
 
-/** The cluster to which the bridge sends requests. */
+/** The cluster that serves the bridge's requests. */
 export interface BridgeCluster {
   readonly client: BellwetherClient;
-  /** The inter-broker links of this node. Set only if they should follow the harness's network partitions. */
+  /**
+   * The inter-broker links of this node. Set only if the test harness's simulated network partitions apply to the
+   * links.
+   */
   readonly links?: NodeLinks | undefined;
   /** Closes the client, and stops the cluster if the bridge started it. */
   close(): Promise<void>;
 }
 
 /**
- * Connects to an existing cluster, or starts one with the broker IDs in `nodeIds`, of which the first is the
- * initial leader. `nodeId` is the node that this bridge represents.
+ * Connects to an existing cluster or starts a new cluster. A new cluster uses `nodeIds` as its broker IDs, and the
+ * first broker is the initial leader. `nodeId` is the ID of this bridge's node.
  */
 export type OpenCluster = (nodeIds: readonly string[], nodeId: string) => Promise<BridgeCluster>;
 
@@ -79,10 +82,10 @@ export class Session {
     this.#open?.network?.heartbeatReceived(peer);
   }
 
-  /** Closes the cluster. If the cluster is still starting, waits for it to start first. */
+  /** Closes the cluster. If the cluster is still starting, first waits for startup to finish. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    // Ignore a startup error, because it was already returned in the reply to `init`.
+    // Ignore a startup error. The reply to `init` has already reported the error.
     await this.#opening?.catch(() => undefined);
     this.#open?.network?.close();
     await this.#open?.cluster.close();
@@ -102,7 +105,7 @@ export class Session {
   }
 
   /**
-   * Throws if the session is closed, so that a queued request does not start when its reply can no longer be
+   * Throws if the session is closed. This prevents queued requests from starting when replies can no longer be
    * written.
    */
   #checkNotClosed(): void {

@@ -1,6 +1,6 @@
 /**
- * Creates topics automatically on first use, like Kafka's `auto.create.topics.enable`. Only creations in progress
- * are tracked, and existing topics are not cached.
+ * Creates topics automatically on first use, like Kafka's `auto.create.topics.enable`. Tracks in-flight CreateTopic
+ * calls but does not cache existing topics.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { BellwetherClient, CallOptions, PartitionRef } from '../client/types/types.js';
@@ -17,7 +17,7 @@ const METADATA_RETRIES_MAX = 40;
 /** Backoff before each retry while topic metadata propagates. */
 const METADATA_BACKOFF_MS = 25;
 
-/** Runs SDK calls on a partition and creates its topic if it does not exist. */
+/** Runs SDK calls on a partition, and creates the topic if it is missing. */
 export class TopicAutoCreator {
   readonly #client: BellwetherClient;
   readonly #creating = new Map<string, Promise<void>>();
@@ -27,11 +27,11 @@ export class TopicAutoCreator {
   }
 
   /**
-   * Runs `call`. If the topic does not exist, creates it with the minimum number of partitions needed and retries
-   * the call.
+   * Runs `call`. If the topic does not exist, creates the topic with enough partitions to include the requested
+   * partition, and retries the call.
    *
-   * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION if the topic exists with too few partitions, or would need
-   * more than `PARTITIONS_PER_TOPIC_MAX`.
+   * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION if the existing topic has too few partitions, or if a new
+   * topic would need more than `PARTITIONS_PER_TOPIC_MAX` partitions.
    */
   async run<Result>(
     ref: PartitionRef,
@@ -79,7 +79,10 @@ export class TopicAutoCreator {
     await this.#client.admin.createTopic(topic, { partitions: partition + 1, ...deadline.call() });
   }
 
-  /** Checks that a topic created by another request or client has the partition that this request needs. */
+  /**
+   * Checks that the requested partition exists, in case another request or client created the topic with fewer
+   * partitions.
+   */
   async #requirePartition(
     ref: PartitionRef,
     deadline: RequestDeadline,
@@ -89,7 +92,7 @@ export class TopicAutoCreator {
       const { partitions } = await this.#client.admin.describeTopic(ref.topic, deadline.call());
       if (partitions.length <= ref.partition) throw unknown;
     } catch (error) {
-      // Ignore an unknown topic here. The broker's metadata is stale, and `run` retries until it is updated.
+      // Ignore an unknown topic error caused by stale broker metadata. `run` retries until the metadata is updated.
       if (error === unknown || !isUnknownTopic(error)) throw error;
     }
   }

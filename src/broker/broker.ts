@@ -1,8 +1,8 @@
 /**
- * A broker: wires together its Raft groups, its peer state and the components that serve client requests.
+ * The broker. It wires together the Raft groups, the peer state and the components that serve client requests.
  *
- * The class does not depend on gRPC or the network. It reaches peers through `PeerTransport`, time through `Clock`,
- * and the disk through the journal's file system.
+ * The class does not depend on gRPC or the network. It uses `PeerTransport` to reach peers, `Clock` for time, and
+ * the journal's file system for disk access.
  */
 
 import { GroupRegistry } from '../groups/group-registry.js';
@@ -151,8 +151,8 @@ export class Broker {
   }
 
   /**
-   * Registers the components' event listeners. The order matters: the timeline must see an election before the
-   * announcer reports it.
+   * Registers the components' event listeners. The order matters: `LeadershipTimeline` must record an election
+   * before the announcer reports the new leader.
    */
   #registerListeners(): void {
     this.#listeners.onRaftGroups(
@@ -325,8 +325,8 @@ export class Broker {
   }
 
   /**
-   * Stops the broker. The journal's owner is responsible for closing the journal, which may still have pending
-   * writes.
+   * Stops the broker. Does not close the journal, which may still have pending writes. The journal's owner must
+   * close it.
    */
   stop(): void {
     this.#stopped = true;
@@ -335,7 +335,7 @@ export class Broker {
     this.votes.close();
   }
 
-  /** Stops the broker permanently after a fatal error that makes its disk or its identity untrustworthy. */
+  /** Stops the broker permanently after a fatal error, such as a storage failure or an identity mismatch. */
   fail(error: BellwetherError): void {
     if (this.#failed !== undefined || this.#stopped) return;
     this.#failed = error;
@@ -348,7 +348,7 @@ export class Broker {
     this.fail(error instanceof BellwetherError ? error : asInternalError(error));
   }
 
-  /** Whether the broker is running, that is, has neither failed nor been stopped. */
+  /** Whether the broker is running. False after the broker has failed or stopped. */
   get isServing(): boolean {
     return this.#failed === undefined && !this.#stopped;
   }
@@ -364,8 +364,8 @@ export class Broker {
   }
 
   /**
-   * Returns this broker's replica of a Raft group, if any. This is not a plain lookup: it first delivers the
-   * group's pending link events, so that the group knows which peers are up.
+   * Returns this broker's replica of a Raft group, if any. As a side effect, delivers the group's pending link
+   * events, so that the group knows which peers are up.
    */
   raftGroup(id: RaftGroupId): RaftGroup | undefined {
     this.#groupEvents.deliverPending(id);
@@ -395,8 +395,8 @@ export class Broker {
   }
 
   /**
-   * Checks that this broker is in contact with the controller. Call it before reporting that a resource does not
-   * exist, because without a controller the local metadata may be stale.
+   * Checks that this broker is in contact with the controller. Without a controller, the local metadata may be
+   * stale. Call this method before reporting that a resource does not exist.
    *
    * @throws BellwetherError NO_LEADER, or NOT_LEADER with the controller as the leader hint
    */
@@ -405,14 +405,14 @@ export class Broker {
     if (this.cluster.state.clusterId === '' || !hasController) throw this.notControllerError();
   }
 
-  /** Returns this broker's replica of a partition, or undefined if it has none. */
+  /** Returns this broker's replica of a partition, or undefined if this broker does not host the partition. */
   replica(raftGroup: RaftGroupId): PartitionHost | undefined {
     return this.#follower.partitions.get(raftGroup);
   }
 
   /**
-   * Bypasses throttling for a partition that a client needs: creates its replica and delivers its pending link
-   * events immediately.
+   * Bypasses throttling for a partition that a client has requested. Creates the replica and delivers its pending
+   * link events immediately.
    */
   expedite(raftGroup: RaftGroupId): void {
     this.partitions.expedite(raftGroup);
@@ -425,8 +425,10 @@ export class Broker {
   }
 
   /**
-   * Creates the error for a request that must go to the leader: NOT_LEADER with a leader hint, NO_LEADER if no
-   * other leader is known, or UNKNOWN_TOPIC_OR_PARTITION if the partition was deleted.
+   * Creates the error for a leader-only request that this broker cannot serve:
+   * - NOT_LEADER with a leader hint if another leader is known.
+   * - NO_LEADER if no other leader is known.
+   * - UNKNOWN_TOPIC_OR_PARTITION if the partition was deleted.
    */
   notLeaderError(raftGroup: RaftGroupId, subject: ErrorSubject): BellwetherError {
     const leader = this.table.leaderOf(raftGroup);
@@ -440,8 +442,8 @@ export class Broker {
   }
 
   /**
-   * Runs `act` and fails the broker if it throws, because an invariant violation leaves a replica in an
-   * untrustworthy state. The error is not rethrown, because the caller that delivered the message cannot handle it.
+   * Runs `act` and treats any exception as fatal to the broker, because an invariant violation may leave a replica
+   * inconsistent. The exception is not rethrown, because the caller cannot recover from it.
    */
   #guarded(act: () => void): void {
     try {

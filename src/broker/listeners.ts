@@ -5,7 +5,7 @@ import type { RaftGroupId } from '../raft/types.js';
 import type { ClusterEvents } from './metadata/cluster-host.js';
 import type { RaftGroup } from './multiraft/raft-group.js';
 
-/** A component that stores state for each Raft group. */
+/** A component that stores per-Raft-group state and listens for Raft group events. */
 export interface RaftGroupListener {
   /** Called after the ready loop has processed the group. */
   groupAdvanced?(group: RaftGroup): void;

@@ -68,7 +68,7 @@ export class MetadataFollower implements ClusterEvents {
   }
 
   /**
-   * Resets the replication progress of brokers whose disk may have been replaced, because they may have lost
+   * Resets the replication progress of the given brokers. A broker whose disk was replaced may have lost
    * acknowledged entries (B12).
    */
   #resetPeerProgress(brokers: Iterable<BrokerId>): void {
@@ -76,8 +76,8 @@ export class MetadataFollower implements ClusterEvents {
   }
 
   /**
-   * Removes deleted partitions from the leader table, and discards parked messages for Raft groups that this broker
-   * will not host.
+   * Removes deleted partitions from the leader table. Also discards buffered messages for Raft groups that this
+   * broker will not host.
    */
   #forgetDeletedGroups(): void {
     const { table, parking } = this.#context;

@@ -1,8 +1,8 @@
 /**
- * Registers the new address of a peer that has moved and cannot reach the controller itself.
+ * Registers a peer's new address on its behalf when the peer cannot reach the controller.
  *
- * If several brokers change their addresses at the same time, a broker and the controller may each be unaware of
- * the other's new address. A broker that did not move is connected to both, and reports the address to the
+ * If a broker and the controller change their addresses at the same time, neither knows the other's new address. A
+ * third broker with an unchanged address is still connected to both brokers, so it reports the new address to the
  * controller.
  */
 
@@ -16,7 +16,7 @@ import { submitCommand } from './metadata/submit.js';
 
 export class MovedPeers {
   readonly #broker: Broker;
-  /** Peers whose address differed from the metadata at the previous check. */
+  /** Peers that had an outdated address in the cluster metadata at the previous check. */
   #moved: readonly BrokerId[] = [];
 
   constructor(broker: Broker) {
@@ -24,8 +24,8 @@ export class MovedPeers {
   }
 
   /**
-   * Registers the peers whose address was already outdated at the previous check. The delay gives a peer time to
-   * register itself, which normally takes milliseconds.
+   * Registers the new address of each peer whose registration has been outdated for two consecutive checks. The
+   * delay gives the peer time to register itself, which normally takes milliseconds.
    */
   async check(): Promise<void> {
     const moved = this.#broker.peers.moved();

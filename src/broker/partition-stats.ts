@@ -1,10 +1,10 @@
 /**
- * Collects partition statistics: cluster-wide counts, such as leaderless and under-replicated partitions, and this
- * broker's replica counts, log sizes and consumer lag. They feed the metrics and show when the local replicas have
- * caught up after a restart.
+ * Collects partition statistics. Cluster-wide statistics include the number of leaderless and under-replicated
+ * partitions. Local statistics include replica counts, log sizes and consumer lag. The statistics are exported as
+ * metrics, and indicate when the local replicas have caught up after a restart.
  *
- * The collector scans all partitions repeatedly in the background, a bounded number per event loop iteration, so
- * reading the statistics never blocks.
+ * The collector repeatedly scans all partitions in the background, so reading the statistics never blocks. Each
+ * event loop iteration scans a bounded number of partitions.
  */
 
 import type { PartitionAssignment } from '../cluster/cluster-types.js';
@@ -23,7 +23,7 @@ const SCAN_BATCH_SIZE = 512;
 const SCAN_BATCH_DELAY_MS = 20;
 /** Delay between scans. */
 export const STATS_SCAN_INTERVAL_MS = 2_000;
-/** Delay between scans after startup, until the broker's replicas have caught up. */
+/** Delay between scans while the broker's replicas are catching up after startup. */
 const STARTUP_SCAN_INTERVAL_MS = 100;
 /**
  * Maximum time after startup to wait for the replicas to catch up. After this time the broker reports ready anyway.
@@ -38,7 +38,7 @@ export interface TopicBytes {
   bytes: number;
 }
 
-/** Consumer lag of a group on the partitions of one topic that this broker leads. */
+/** Lag of one consumer group on one topic. Includes only the partitions that this broker leads. */
 export interface Lag {
   readonly group: string;
   readonly topic: string;
@@ -59,7 +59,7 @@ export class PartitionStats {
   underReplicated = 0;
   notPreferred = 0;
   reassignments = 0;
-  /** Number of leader replicas on this broker. `followers` and `catchingUp` also count local replicas. */
+  /** Number of leader replicas on this broker. The `followers` and `catchingUp` counts are also per broker. */
   leaders = 0;
   followers = 0;
   catchingUp = 0;
@@ -67,11 +67,11 @@ export class PartitionStats {
   topics: readonly TopicBytes[] = [];
   /** The largest consumer lags, plus one entry that aggregates all other lags. */
   lags: readonly Lag[] = [];
-  /** Number of topics and lags that are reported only in the aggregate entries. */
+  /** Number of topic size and consumer lag entries that were merged into the aggregate entries. */
   dropped = 0;
 }
 
-/** Aggregates log sizes by topic, and consumer lag by consumer group and topic. */
+/** Computes the total log size per topic and the total lag per (consumer group, topic) pair. */
 class Sums {
   readonly #topics = new Map<string, TopicBytes>();
   readonly #lags = new Map<string, Lag>();
@@ -147,9 +147,9 @@ export class PartitionStatsCollector {
   }
 
   /**
-   * The reasons why the broker is not ready. In addition to the health checks, a broker is not ready after startup
-   * until all its replicas have been in sync once or the catch-up timeout has expired. Otherwise, a rolling restart
-   * would stop the next broker while this one still lacks records.
+   * The reasons why the broker is not ready, including failed health checks. After startup, the broker is also not
+   * ready until all its replicas have joined the ISR or the catch-up timeout expires. This prevents a rolling
+   * restart from stopping the next broker while this broker is still catching up.
    */
   get unreadyCauses(): readonly {
     readonly reason: UnreadyReason | 'CATCHING_UP';

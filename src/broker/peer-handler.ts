@@ -97,16 +97,16 @@ export class PeerHandler implements PeerEvents {
   }
 
   /**
-   * Handles a peer's rejection of this broker. A single peer may itself be misconfigured, so this broker normally
-   * fails only if a majority of its peers reject it.
+   * Handles a CLUSTER_MISMATCH rejection from a peer. The rejection is normally fatal only if a majority of peers
+   * reject this broker, because a single peer may be misconfigured.
    */
   rejectedByPeer(peer: BrokerId, { message, metadata }: BellwetherError): void {
     const { id, options, cluster, peers, log } = this.#broker;
     log('a peer rejected this broker', { peer, reason: message });
-    // The peer has moved and a different broker now listens at its old address, so the rejection did not come from
-    // the peer.
+    // Ignore a rejection from the wrong broker. The intended peer has changed its address, and another broker now
+    // listens at the old address.
     if (metadata['meant'] !== undefined && cluster.state.clusterId !== '') return;
-    // A new broker, which has no cluster data yet, may be started before it is added to the cluster.
+    // A new broker with no cluster data may be started before the operator adds it to the cluster.
     const isNew = options.bootstrap.length === 0 && cluster.state.clusterId === '';
     if (isNew && (metadata['refusal'] === 'UNKNOWN' || metadata['refusal'] === 'REMOVED')) {
       this.#waitToBeAdded(peer, message);
@@ -114,8 +114,8 @@ export class PeerHandler implements PeerEvents {
     }
     this.#rejectedBy.add(peer);
     const rejecting = peers.ids.filter((each) => this.#rejectedBy.has(each));
-    // One report of a duplicate process is enough. The other peers may be down, and could accept this process in
-    // place of the original after the original exits.
+    // Fail as soon as one peer reports a duplicate broker ID. The other peers may be down now, and could accept
+    // this duplicate process after the original process exits.
     const isDuplicate = metadata['refusal'] === 'RUNS_ELSEWHERE';
     if (isDuplicate || rejecting.length * 2 > peers.ids.length) {
       const who = isDuplicate ? `${peer} rejected this process` : `a majority of peers rejected broker ${id}`;
@@ -125,8 +125,8 @@ export class PeerHandler implements PeerEvents {
   }
 
   /**
-   * Logs that the broker is waiting to be added. The message is rate-limited because connection attempts repeat
-   * continuously.
+   * Logs that the broker is waiting to be added to the cluster. The message is rate-limited because connection
+   * attempts repeat continuously.
    */
   #waitToBeAdded(peer: BrokerId, reason: string): void {
     const { clock, log } = this.#broker;
@@ -151,7 +151,7 @@ export class PeerHandler implements PeerEvents {
       case 'OTHER_DISK':
         return `start the broker with its previous data directory or, if that disk is lost, run "bellwether broker replace ${this.#broker.id}" first`;
       case 'OLD_RELEASE':
-        return 'upgrade the broker to the release that its peers run, or to a later one';
+        return 'upgrade the broker to at least the release that its peers run';
       case 'RUNS_ELSEWHERE':
         return 'a copy of a data directory cannot run as a separate broker: start this broker with a different --id and an empty data directory';
       default:
@@ -180,8 +180,8 @@ export class PeerHandler implements PeerEvents {
     _from: BrokerId,
     requests: readonly InGroup<VoteRequest>[],
   ): Promise<readonly InGroup<VoteReply>[]> {
-    // Do not wait for votes from deleted Raft groups, which never respond. Groups that are not created yet must not
-    // delay existing groups either, because creating them may depend on an election in the metadata group.
+    // Wait only for votes from Raft groups that exist on this broker. Deleted groups never respond. Groups that are
+    // not created yet could block the metadata group's election, which their creation may depend on.
     const here = requests.filter(({ group }) => this.#isHosted(group));
     const coming = requests.filter(({ group }) => !this.#isHosted(group) && !this.#wasCreated(group));
     const responses = this.#broker.votes.collect(here.length > 0 ? here : coming);
@@ -226,8 +226,8 @@ export class PeerHandler implements PeerEvents {
   }
 
   /**
-   * Returns committed entries to a peer that is repairing a segment. Local corruption does not trigger a repair
-   * here, because the two brokers could deadlock waiting for each other.
+   * Returns committed entries to a peer that is repairing a segment. If the local copy is also corrupt, no repair
+   * is started, because the two brokers could deadlock waiting for each other.
    */
   async entriesRequested(group: RaftGroupId, from: LogIndex): Promise<readonly Entry[]> {
     this.#broker.checkServing();
@@ -266,8 +266,8 @@ export class PeerHandler implements PeerEvents {
   }
 
   /**
-   * Delivers a message to its Raft group, or parks it if the group has not been created yet. Messages for deleted
-   * groups are dropped.
+   * Delivers a message to its Raft group. Buffers the message if the group has not been created yet. Drops the
+   * message if the group was deleted.
    */
   #stepOrPark(group: RaftGroupId, message: Replication | VoteRequest): void {
     if (this.#isHosted(group) || this.#wasCreated(group)) this.#broker.step(group, message);
@@ -275,8 +275,8 @@ export class PeerHandler implements PeerEvents {
   }
 
   /**
-   * Returns whether this broker hosts the Raft group. A queued replica is created immediately, because a peer's
-   * message means that there is data to replicate.
+   * Returns whether this broker hosts the Raft group. If the replica is queued for creation, creates it
+   * immediately, because a peer has data to replicate.
    */
   #isHosted(group: RaftGroupId): boolean {
     this.#broker.partitions.expedite(group);
@@ -289,8 +289,8 @@ export class PeerHandler implements PeerEvents {
 }
 
 /**
- * Decodes and validates a submitted payload. An invalid payload must be rejected before it is appended, because
- * applying it would violate an invariant on every replica.
+ * Decodes and validates a payload that a peer submitted for appending. An invalid payload must never reach the log,
+ * because applying it would violate an invariant on every replica.
  */
 function checkPayload({ group, kind, payload }: SubmitRequest): ClusterCommand | OffsetCommit {
   try {

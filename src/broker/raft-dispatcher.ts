@@ -1,6 +1,6 @@
 /**
- * Delivers input from peers to the Raft groups, and takes a replica offline if this broker cannot process its
- * input.
+ * Delivers messages from peers to the Raft groups. Takes a replica offline if the replica cannot safely process a
+ * message.
  */
 
 import { SafetyViolationError } from '../raft/safety-checks.js';
@@ -40,7 +40,7 @@ export class RaftDispatcher {
   readonly #scheduler: Scheduler;
   readonly #guarded: (act: () => void) => void;
 
-  /** @param guarded Runs a function and fails the broker if it throws. */
+  /** @param guarded Runs a function and treats any exception as fatal to the broker. */
   constructor(broker: DispatchingBroker, scheduler: Scheduler, guarded: (act: () => void) => void) {
     this.#broker = broker;
     this.#scheduler = scheduler;
@@ -69,7 +69,10 @@ export class RaftDispatcher {
     this.withRaft(raftGroup, (raft, nowMs) => raft.leaderResigned(nowMs, from, term));
   }
 
-  /** Calls the group's Raft core, if this broker has the group, and schedules the group for the ready loop. */
+  /**
+   * Calls `act` with the group's Raft core and schedules the group for the ready loop. Does nothing if this broker
+   * does not host the group.
+   */
   withRaft(raftGroup: RaftGroupId, act: (raft: RaftGroup['raft'], nowMs: number) => void): void {
     const broker = this.#broker;
     const host = broker.raftGroup(raftGroup);

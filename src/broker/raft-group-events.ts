@@ -1,7 +1,7 @@
 /**
- * Delivers broker-wide events to all Raft groups: a link going up or down, and a stalled disk. A broker can have
- * thousands of groups, so delivery is throttled and active groups go first. Each group receives every event in
- * order, and before it handles its next message or request.
+ * Delivers broker-wide events (link up, link down and disk stall) to all Raft groups. A broker can have thousands
+ * of groups, so delivery is throttled and active groups have priority. Each group receives all events in order. A
+ * group's pending events are delivered before its next message or request.
  */
 
 import type { BrokerId, RaftGroupId } from '../raft/types.js';
@@ -25,8 +25,8 @@ import type { Scheduler } from './multiraft/scheduler.js';
 import type { Workload } from './base/workload.js';
 
 /**
- * Throttle for notifying idle Raft groups of a failed peer while other groups are active: about 1,000 groups per
- * second.
+ * Throttle for notifying idle Raft groups of a peer failure, at about 1,000 groups per second. Applies only while
+ * other groups are active.
  */
 const IDLE_GROUPS_THROTTLE: ThrottleConfig = {
   burstMax: 0,
@@ -36,8 +36,8 @@ const IDLE_GROUPS_THROTTLE: ThrottleConfig = {
   isBackground: true,
 };
 /**
- * Time after its last write for which a Raft group counts as active. A group is also active while a client is
- * waiting for its leader.
+ * A Raft group counts as active for this long after its last write. A group is also active while a client is
+ * waiting for the group to elect a leader.
  */
 const ACTIVE_GROUP_WINDOW_MS = 60_000;
 
@@ -52,13 +52,15 @@ export interface GroupEventsContext {
   readonly scheduler: Scheduler;
   readonly workload: Workload;
   readonly log: BrokerDependencies['log'];
-  /** Runs a function and fails the broker if it throws. */
+  /** Runs a function and treats any exception as fatal to the broker. */
   guarded(act: () => void): void;
 }
 
 type Act = (group: RaftGroup, nowMs: number) => void;
 
-/** A node in the linked list of events. It is garbage-collected after all Raft groups have received it. */
+/**
+ * A node in the linked list of events. The node is garbage-collected after all Raft groups have received the event.
+ */
 interface GroupEvent {
   readonly act: Act;
   next: GroupEvent | undefined;
@@ -115,7 +117,7 @@ export class RaftGroupEvents {
     }, 'slowly');
   }
 
-  /** Resigns all leaderships, so that brokers with a working disk can take over. */
+  /** Steps down as leader of all Raft groups, so that brokers with a working disk can take over. */
   diskStalled(pendingMs: number): void {
     this.#context.log('the disk has stalled', { pendingMs });
     this.#eachGroup(({ raft }, nowMs) => raft.stepDown(nowMs, 'DISK_STALLED'));
@@ -136,7 +138,8 @@ export class RaftGroupEvents {
         event.act(group, clock.monotonicMs());
       }
     });
-    // Do not wake a follower that still trusts its leader. It has no work to do, and most groups are in that state.
+    // Do not wake a follower whose leader is still alive. Such a follower has no work to do, and most Raft groups
+    // are in this state.
     if (!followed || raft.deadlineMs !== Infinity) group.wake();
   }
 
@@ -148,8 +151,8 @@ export class RaftGroupEvents {
   /**
    * Queues an event for all Raft groups.
    *
-   * @param idleRate Delivery rate for idle groups while other groups have clients. Use 'slowly' if the idle groups'
-   * elections would delay those clients.
+   * @param idleRate Delivery rate for idle groups while other groups are serving clients. Use 'slowly' if elections
+   * in the idle groups would delay those clients.
    */
   #eachGroup(act: Act, idleRate: 'quickly' | 'slowly' = 'quickly'): void {
     const { scheduler, table, clock } = this.#context;
@@ -177,7 +180,7 @@ export class RaftGroupEvents {
     this.deliverPending(id);
     const raft = this.#context.scheduler.groups.get(id)?.raft;
     const nowMs = this.#context.clock.monotonicMs();
-    // Start an election that is already due now, instead of waiting for the scheduler's timer.
+    // If the election timer has already expired, start the election now instead of waiting for the scheduler.
     if (raft !== undefined && raft.deadlineMs <= nowMs) this.#context.guarded(() => raft.tick(nowMs));
   }
 }

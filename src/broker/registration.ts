@@ -11,18 +11,18 @@ import { asInternalError } from './base/errors.js';
 import { submitCommand } from './metadata/submit.js';
 
 /**
- * Time that a registering broker waits for a controller announcement before it sends its registration directly to
- * its peers.
+ * Maximum time to wait for the controller to be announced during registration. After this timeout, the broker sends
+ * its registration directly to its peers.
  */
 const CONTROLLER_WAIT_MS = 1_000;
 
 /**
- * Registers the broker. Resolves with true when the metadata contains its current addresses and incarnation, or
- * with false if the broker stops or fails first.
+ * Registers the broker. Resolves with true when the cluster metadata contains the broker's current addresses and
+ * incarnation. Resolves with false if the broker stops or fails first.
  *
- * A matching registration in the locally stored metadata is enough to start serving, even without a quorum. That
- * metadata may be stale, so the broker also registers with the controller on every start. A broker whose disk was
- * declared lost while it was down then either rejoins or exits.
+ * If the local metadata already contains a matching registration, the broker can start serving without a quorum.
+ * The local metadata may be stale, so the broker also registers with the controller on every start. If the broker's
+ * disk was declared lost during the downtime, the broker then either rejoins or exits.
  */
 export async function register(broker: Broker): Promise<boolean> {
   const registered = registerWithController(broker);
@@ -30,7 +30,7 @@ export async function register(broker: Broker): Promise<boolean> {
     () => maintainRegistration(broker),
     () => undefined,
   );
-  // Wait for the first ready loop pass, which applies the committed metadata that is stored on disk.
+  // Wait for the first ready loop pass. That pass applies the committed metadata from disk.
   await new Promise<void>((resolve) => {
     broker.clock.defer(resolve);
   });
@@ -47,7 +47,7 @@ function isRegistered(broker: Broker): boolean {
   return cluster.state.clusterId !== '' && isKnown && !hasStaleRegistration(broker);
 }
 
-/** Returns whether the broker is registered with its current incarnation but with a different address or rack. */
+/** Returns whether the broker's registration has the current incarnation but an outdated address or rack. */
 function hasStaleRegistration({ id, options, peerAddress, cluster }: Broker): boolean {
   const { incarnation, address, rack } = options;
   const known = cluster.state.brokers.get(id);
@@ -56,25 +56,26 @@ function hasStaleRegistration({ id, options, peerAddress, cluster }: Broker): bo
 }
 
 /**
- * Registers the broker again whenever its registration becomes invalid while it is running.
+ * Registers the running broker again whenever its registration becomes invalid.
  *
  * A running broker's disk can be declared lost, for example during a network partition or by a delayed command. All
- * Raft groups then remove the broker without notifying it, because a removed member receives no more messages. The
- * broker detects this when a controller is announced but does not replicate to it.
+ * Raft groups then remove the broker. The broker is not notified, because a removed member receives no more
+ * messages. The broker detects the removal when a known controller does not replicate the metadata log to it.
  *
- * The broker also registers again if a peer's delayed registration on its behalf has overwritten its own.
+ * A peer may also register on this broker's behalf. If that command is delayed and overwrites a newer registration,
+ * the broker registers again.
  */
 async function maintainRegistration(broker: Broker): Promise<void> {
   let wasWrong = false;
   const moved = new MovedPeers(broker);
   while (broker.isServing) {
     await pause(broker, LIMITS.rejoinRetryMs);
-    // Require two consecutive failed checks. The condition also holds briefly between a new controller's
-    // announcement and its first append.
+    // Require two consecutive failed checks. A single check can fail briefly between a new controller's
+    // announcement and its first AppendEntries message.
     const isWrong = isExcludedFromMetadataGroup(broker) || hasStaleRegistration(broker);
     if (isWrong && wasWrong) {
       broker.log(
-        'the controller is not replicating to this broker or has an outdated address for it; registering again',
+        'registering again: the controller is not replicating metadata to this broker, or the registered address is outdated',
         {},
         'warn',
       );
@@ -99,8 +100,8 @@ function pause({ clock }: Broker, ms: number): Promise<void> {
 }
 
 /**
- * Registers with the controller, retrying for as long as the broker runs. Fails the broker if it is registered with
- * a different incarnation, because a wiped disk must not vote in place of the old one (KIP-853).
+ * Registers with the controller, and retries until the broker stops. A registration with a different incarnation is
+ * a fatal error, because a broker with a wiped disk must not vote under its old identity (KIP-853).
  */
 async function registerWithController(broker: Broker): Promise<boolean> {
   const { id, options, peerAddress } = broker;
@@ -115,8 +116,8 @@ async function registerWithController(broker: Broker): Promise<boolean> {
         await registerViaPeers(broker, command);
       }
       await submitCommand(broker, command, LIMITS.defaultTimeoutMs);
-      // Status REPLACING means that this disk was declared lost. The broker may rejoin after all Raft groups have
-      // removed it.
+      // Status REPLACING means that this broker's disk was declared lost. The broker may rejoin after it has been
+      // removed from all Raft groups.
       if (broker.cluster.state.brokers.get(id)?.status !== 'REPLACING') return true;
       retryMs = LIMITS.rejoinRetryMs;
     } catch (error) {
@@ -135,19 +136,19 @@ async function registerWithController(broker: Broker): Promise<boolean> {
   return false;
 }
 
-/** Logs the peers that are unreachable. Called on each registration attempt, which happens every few seconds. */
+/** Logs the unreachable peers. Called on each registration attempt, so the message repeats every few seconds. */
 function logUnreachablePeers(broker: Broker): void {
   const missing = broker.peers.ids.filter((peer) => !broker.isAlive(peer));
   if (missing.length > 0) broker.log(`waiting for ${missing.join(', ')}`, {}, 'info');
 }
 
 /**
- * Sends the registration directly to peers when the controller is unknown. A controller that runs the first release
- * connects only to a broker's registered address, but it accepts this command and can then connect to the new
- * address.
+ * Sends the registration directly to peers when the controller is unknown. A controller on the first release
+ * connects only to registered addresses, so it cannot reach a broker whose address has changed. That controller
+ * still accepts this command, and then connects to the new address.
  *
- * Peers that have already acknowledged a heartbeat are skipped, because sending to them could displace another
- * process that has taken over this broker's ID.
+ * Skips peers that have already acknowledged a heartbeat. Another process may have taken over this broker's ID, and
+ * registering through those peers could overwrite that process's registration.
  */
 async function registerViaPeers(broker: Broker, command: RegisterBroker): Promise<void> {
   const { peers, liveness, transport } = broker;

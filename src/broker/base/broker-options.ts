@@ -14,13 +14,13 @@ import type { Raft } from '../../raft/raft.js';
 export interface BrokerOptions extends FeatureLevelOptions {
   readonly id: BrokerId;
   /**
-   * IDs of the cluster's initial brokers, which are the initial voters of the metadata group, in order of leader
-   * preference. Empty for a broker that joins an existing cluster.
+   * IDs of the cluster's initial brokers, in order of leader preference. These brokers are the initial voters of
+   * the metadata group. Empty for a broker that joins an existing cluster.
    */
   readonly bootstrap: readonly BrokerId[];
   /**
-   * Configured inter-broker addresses (HOST:PORT) by broker ID. This broker's own entry is the address that it
-   * advertises to peers.
+   * Configured inter-broker addresses (HOST:PORT) by broker ID. The entry for this broker is its advertised
+   * inter-broker address.
    */
   readonly peerAddresses: ReadonlyMap<BrokerId, string>;
   /**
@@ -38,17 +38,23 @@ export interface BrokerOptions extends FeatureLevelOptions {
    * listener.
    */
   readonly outside?: ExternalAddresses | undefined;
-  /** Partition count for topics that are created without one. Defaults to 1. */
+  /** Default number of partitions for new topics (Kafka: `num.partitions`). Defaults to 1. */
   readonly defaultPartitions?: number | undefined;
   readonly rack: string;
-  /** Super users, who have all permissions. Authorization is enabled only if at least one is configured. */
+  /**
+   * Super users (Kafka: `super.users`). They have all permissions. Authorization is enabled only if at least one
+   * super user is configured.
+   */
   readonly admins?: readonly string[] | undefined;
   readonly tuning?: Partial<RaftTuning>;
   /** Leader balancing settings. By default, leader balancing is enabled with a cool-down of 60 s. */
   readonly leaderBalance?: LeaderBalance | undefined;
   /** Interval between retention checks of all partitions. Defaults to 60 s. */
   readonly retentionCheckMs?: number | undefined;
-  /** Interval between the starts of consecutive scrubs of all segments. Defaults to one day. */
+  /**
+   * Interval between scrubs, measured from start to start. A scrub reads all segments to detect corruption.
+   * Defaults to one day.
+   */
   readonly scrubIntervalMs?: number | undefined;
   /** Disk space that is reserved and cannot be used for records. Defaults to 256 MiB. */
   readonly diskReserveBytes?: number | undefined;
@@ -88,8 +94,8 @@ export interface BrokerDependencies {
   /** Decompressor for record batches. If omitted, the broker cannot inspect compressed records. */
   readonly decompress?: Decompress | undefined;
   /**
-   * Compressor for the log cleaner. If omitted, a compressed batch that loses records in log compaction is
-   * rewritten uncompressed.
+   * Compressor for the log cleaner. If omitted, the cleaner rewrites a batch uncompressed when it removes records
+   * from that batch.
    */
   readonly compress?: Compress | undefined;
   /**
@@ -107,7 +113,7 @@ export interface BrokerDependencies {
   readonly onFatal: (error: BellwetherError) => void;
   /** Called when the broker's readiness changes (see readiness.ts). A broker is initially not ready. */
   readonly onServing?: ((serving: boolean) => void) | undefined;
-  /** Snapshot frequency of the metadata group. The default is defined in cluster-log.ts. */
+  /** Determines how often the metadata group takes a snapshot. The default is defined in cluster-log.ts. */
   readonly snapshotSpacing?: SnapshotPolicy | undefined;
   /** Records the active feature level in the data directory. See `DataDirectory.raiseFormat`. */
   readonly raiseFormat?: ((level: number) => Promise<void>) | undefined;
@@ -119,8 +125,8 @@ export interface LeaderBalance {
   /** Whether leadership is automatically transferred back to preferred leaders. */
   readonly on: boolean;
   /**
-   * Delay before leadership moves back to a broker that has reconnected or has stepped down as a preferred leader.
-   * The delay also applies after each leader change.
+   * Cool-down before leadership moves back to a preferred leader. The cool-down restarts when the preferred leader
+   * reconnects or steps down, and after each leader change.
    */
   readonly coolDownMs: number;
 }
@@ -129,7 +135,8 @@ export interface FeatureLevelOptions {
   /** Highest feature level that this broker advertises. Defaults to the highest level that its release supports. */
   readonly featureLevel?: number | undefined;
   /**
-   * Time for which all brokers must have supported a feature level before it is activated. Defaults to 10 minutes.
+   * Delay before the controller activates a feature level, measured from when all brokers support the level.
+   * Defaults to 10 minutes.
    */
   readonly featureLevelDelayMs?: number | undefined;
   /** Release version of this broker. */

@@ -18,9 +18,7 @@ export interface Clock {
   schedule(delayMs: number, callback: () => void): () => void;
   /** Runs the callback after pending I/O events have been processed, like `setImmediate`. */
   defer(callback: () => void): void;
-  /**
-   * Runs the callback after the current operation and the promises that it settles, before any further I/O event.
-   */
+  /** Runs the callback after the current operation and its promise callbacks, but before the next I/O event. */
   soon(callback: () => void): void;
 }
 

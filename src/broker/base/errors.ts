@@ -1,6 +1,6 @@
 /**
- * Factories for the errors that a broker returns to clients, including those for requests that a Raft group
- * rejects.
+ * Factories for the errors that a broker returns to clients, including errors for rejected Raft proposals and
+ * reads.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -11,7 +11,7 @@ import type { BrokerId } from '../../raft/types.js';
 import { unreachable } from '../../base/invariant.js';
 import type { KnownLeader } from './leader-table.js';
 
-/** The topic and partition that an error message and its metadata refer to. */
+/** The topic and partition to name in an error's message and metadata. */
 export interface ErrorSubject {
   readonly topic: string;
   readonly partition: number;
@@ -39,7 +39,7 @@ export function unknownTopic(topic: string): BellwetherError {
 
 /**
  * Creates the error for a stale topic ID. `requestedId` is the ID in the request, and `currentId` is the ID of the
- * topic that now has the name.
+ * recreated topic.
  */
 export function unknownTopicId(
   subject: ErrorSubject,
@@ -81,8 +81,8 @@ export function notLeader(
 }
 
 /**
- * Converts the reason for a rejected Raft proposal to an error. `notLeaderError` creates the error if this replica
- * is no longer the leader.
+ * Converts a Raft proposal rejection to a client error. Uses `notLeaderError` if this replica is no longer the
+ * leader.
  */
 export function proposalRejected(
   reason: ProposeRejection,
@@ -110,10 +110,7 @@ export function proposalRejected(
   }
 }
 
-/**
- * Creates the error for an idempotent producer's batch that has an out-of-order sequence number or a fenced
- * producer epoch.
- */
+/** Creates the error for an out-of-order sequence number or a fenced epoch from an idempotent producer. */
 export function sequenceRejected(
   verdict: Extract<SequenceCheckResult, { readonly kind: 'outOfOrder' | 'fenced' }>,
   { producerId, producerEpoch, baseSequence }: ProducerHeader,
@@ -142,8 +139,8 @@ export function sequenceRejected(
 }
 
 /**
- * Converts the reason for a rejected linearizable read to an error. `notLeaderError` creates the error if this
- * replica is no longer the leader.
+ * Converts a linearizable read rejection to a client error. Uses `notLeaderError` if this replica is no longer the
+ * leader.
  */
 export function readRejected(
   reason: ReadRejection,
@@ -209,7 +206,7 @@ export function offsetOutOfRange(
   );
 }
 
-/** Creates the error for a partition that has fewer in-sync replicas than its topic's `min_insync_replicas`. */
+/** Creates the error for a partition whose ISR is smaller than `min_insync_replicas`. */
 export function notEnoughInSync(subject: ErrorSubject, inSync: number, needed: number): BellwetherError {
   return new BellwetherError(
     'NOT_ENOUGH_REPLICAS',
@@ -225,7 +222,8 @@ export function notEnoughInSync(subject: ErrorSubject, inSync: number, needed: n
 }
 
 /**
- * Wraps an invariant violation or another unexpected exception in an INTERNAL error that includes its stack trace.
+ * Wraps an unexpected exception, such as an invariant violation, in an INTERNAL error. The error includes the
+ * original stack trace.
  */
 export function asInternalError(cause: unknown): BellwetherError {
   const text = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
@@ -249,7 +247,7 @@ export function brokerFailed(broker: BrokerId, { reason }: BellwetherError): Bel
 export function tooManyConsumerGroups(subject: ErrorSubject): BellwetherError {
   return new BellwetherError(
     'TOO_MANY_CONSUMER_GROUPS',
-    `${nameOf(subject)} already stores offsets for the maximum number of consumer groups`,
+    `${nameOf(subject)} has reached the maximum number of consumer groups with committed offsets`,
     { metadata: { topic: subject.topic, partition: String(subject.partition) } },
   );
 }

@@ -1,10 +1,10 @@
 /**
- * Pure functions that check whether this release supports the format of data that is read from disk or received
- * from a peer.
+ * Pure functions that check whether this release supports a data format. They apply to data read from disk or
+ * received from a peer.
  *
- * The checks run before the data is used. Data in a newer format cannot be interpreted, so it is neither applied
- * nor truncated. Each check returns the first unsupported format that it finds. Detecting malformed data is left to
- * the decoders.
+ * The checks run before the data is used. The broker cannot interpret data in a newer format, so it neither applies
+ * nor truncates that data. Each check returns the first unsupported format that it finds. The decoders, not these
+ * checks, detect malformed data.
  */
 
 import { checkClusterSnapshotFormat } from '../../cluster/cluster-snapshot.js';
@@ -29,8 +29,8 @@ const CLUSTER_GROUP = asRaftGroupId(0);
 const KINDS = Object.values(ENTRY_KIND).join(', ');
 
 /**
- * Returns the unsupported format of a log entry, if any. The check must stay cheap for record batches, because it
- * runs at startup for every batch in the journal.
+ * Checks a log entry's format. Returns a description of the format if it is unsupported. The check must stay cheap
+ * for record batches, because it runs at startup for every batch in the journal.
  */
 export function unsupportedEntryFormat(kind: number, payload: Uint8Array): UnsupportedFormat | undefined {
   switch (kind) {
@@ -53,7 +53,10 @@ export function unsupportedEntryFormat(kind: number, payload: Uint8Array): Unsup
   }
 }
 
-/** Returns the first unsupported format among the entries of an append message, if any. */
+/**
+ * Checks the entries of an AppendEntries message. Returns the first unsupported format, or undefined if all formats
+ * are supported.
+ */
 export function unsupportedFormatIn(message: Message): UnsupportedFormat | undefined {
   if (message.kind !== 'append') return undefined;
   for (const { kind, payload } of message.entries) {
@@ -63,7 +66,7 @@ export function unsupportedFormatIn(message: Message): UnsupportedFormat | undef
   return undefined;
 }
 
-/** Returns the unsupported format of a state machine snapshot, if any. */
+/** Checks the format of a state machine snapshot. Returns a description of the format if it is unsupported. */
 export function unsupportedSnapshotFormat(
   group: RaftGroupId,
   data: Uint8Array,
@@ -72,8 +75,8 @@ export function unsupportedSnapshotFormat(
 }
 
 /**
- * Returns the unsupported format of the state machine state in a local checkpoint, if any. Only partitions store
- * such state.
+ * Checks the format of a partition's state in a local checkpoint. Returns a description of the format if it is
+ * unsupported. Only partitions store state machine data in checkpoints.
  */
 export function unsupportedMachineStateFormat(data: Uint8Array): UnsupportedFormat | undefined {
   return unknownPartitionCheckpoint(data);
@@ -104,8 +107,8 @@ export const FORMAT_CHECKS: FormatValidator = {
 };
 
 /**
- * Returns the unsupported magic byte or attributes of a record batch, if any. A batch that is shorter than its
- * header is malformed, so it is not reported here.
+ * Checks the magic byte and attributes of a record batch. Returns a description of the format if it is unsupported.
+ * A batch with a truncated header is malformed rather than unsupported, so this check ignores it.
  */
 function unsupportedBatchFormat(batch: Uint8Array): UnsupportedFormat | undefined {
   if (batch.length < BATCH_HEADER_BYTES) return undefined;

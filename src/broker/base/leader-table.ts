@@ -1,7 +1,7 @@
 /**
- * Caches the leader of each Raft group from leader announcements, so that every broker can serve leader lookups for
- * every partition from memory. The announcement with the highest term wins. A leader announces itself only after it
- * has committed an entry in its term, so the table never contains a candidate.
+ * Caches the leader of each Raft group, so that every broker can serve leader lookups from memory. Leader
+ * announcements update the cache, and the announcement with the highest term wins. A leader announces itself only
+ * after committing an entry in its term, so the table never contains a candidate.
  */
 
 import type { LeadershipReport } from '../../cluster/leadership-change.js';
@@ -9,14 +9,14 @@ import type { BrokerId, RaftGroupId, Term } from '../../raft/types.js';
 import type { Clock } from './clock.js';
 import type { LeaderAnnouncement } from './peer-port.js';
 
-/** A leader that has committed an entry in its term. */
+/** A Raft leader that has committed an entry in its current term. */
 export interface KnownLeader {
   readonly leader: BrokerId;
   readonly term: Term;
   readonly inSyncReplicas: readonly BrokerId[];
-  /** Time at which the leadership started, in milliseconds since the Unix epoch on the leader's clock. */
+  /** Start time of the leadership on the leader's clock, in milliseconds since the Unix epoch. */
   readonly leaderSinceMs: number;
-  /** Cause and timings of the leader change. Only the first announcement of a term includes them. */
+  /** Cause and timings of the leader change. Set only in the first announcement of a term. */
   readonly report: LeadershipReport | undefined;
 }
 
@@ -25,7 +25,7 @@ interface PastLeader {
   readonly term: Term;
 }
 
-/** The latest announcement for a Raft group, with the group's two most recent leaders. */
+/** The latest leader announcement for a Raft group, together with the group's last two leaders. */
 interface LeaderEntry extends LeaderAnnouncement {
   readonly last: PastLeader | undefined;
   readonly previous: PastLeader | undefined;
@@ -53,7 +53,7 @@ export class LeaderTable {
   learn(announcement: LeaderAnnouncement): void {
     const known = this.#known.get(announcement.group);
     if (known !== undefined && announcement.term < known.term) return;
-    // A step-down is the leader's final announcement in a term, so any later announcement for that term is stale.
+    // Once a leader has announced its step-down, any other announcement for the same term is stale.
     if (known?.term === announcement.term && known.leader === undefined) return;
     const { leader, term } = announcement;
     const last = known?.last;
@@ -70,7 +70,7 @@ export class LeaderTable {
     this.#known.delete(group);
   }
 
-  /** Removes the entries of all Raft groups for which `isGone` returns true. */
+  /** Removes the entry of each Raft group that matches the `isGone` predicate. */
   forgetAll(isGone: (group: RaftGroupId) => boolean): void {
     for (const group of this.#known.keys()) if (isGone(group)) this.forget(group);
   }
@@ -90,22 +90,22 @@ export class LeaderTable {
   }
 
   /**
-   * Returns the most recently announced leader, even if it has since stepped down, or undefined if none was
-   * announced.
+   * Returns the most recently announced leader, even if that leader has stepped down. Returns undefined if no
+   * leader has been announced.
    */
   lastLeaderOf(group: RaftGroupId): PastLeader | undefined {
     return this.#known.get(group)?.last;
   }
 
   /**
-   * Returns the leader that preceded the most recent one. Returns undefined if this broker received no earlier
+   * Returns the second most recent leader. Returns undefined if this broker did not receive that leader's
    * announcement, for example after a full cluster restart.
    */
   previousLeaderOf(group: RaftGroupId): PastLeader | undefined {
     return this.#known.get(group)?.previous;
   }
 
-  /** Returns the highest term that was announced for the group, or 0 if none was. */
+  /** Returns the highest announced term of the Raft group, or 0 if there has been no announcement. */
   newestTerm(group: RaftGroupId): number {
     return this.#known.get(group)?.term ?? 0;
   }
@@ -117,7 +117,7 @@ export class LeaderTable {
     return count;
   }
 
-  /** Resolves with the first leader for which `accept` returns true, or with undefined after `timeoutMs`. */
+  /** Waits for a leader that matches the `accept` predicate. Resolves with undefined after `timeoutMs`. */
   waitFor(
     group: RaftGroupId,
     timeoutMs: number,
@@ -143,7 +143,7 @@ export class LeaderTable {
 
   /**
    * Registers a callback that runs whenever the group's leader may have changed. Returns a function that
-   * unregisters it.
+   * unregisters the callback.
    */
   watch(group: RaftGroupId, notifyWatchers: () => void): () => void {
     const watchers = this.#watchers.get(group) ?? new Set();

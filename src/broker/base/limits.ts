@@ -2,25 +2,27 @@
 
 export const LIMITS = {
   /**
-   * Upper bound of the adaptive heartbeat timeout, after which a silent peer is suspected. See adaptive-timeout.ts.
+   * Maximum adaptive heartbeat timeout. A peer that does not respond within its timeout is suspected of having
+   * failed. See adaptive-timeout.ts.
    */
   heartbeatTimeoutMsMax: 350,
   /**
-   * Time allowed for reconnecting a broken inter-broker stream while the peer's port still accepts connections.
-   * After this time the link is considered down. A handshake between two busy brokers can take much of the grace
-   * period. An isolated leader keeps its role for this long, but still needs a quorum to commit writes.
+   * Grace period for reconnecting a broken inter-broker stream. It applies only while the peer's port accepts
+   * connections. When the grace period expires, the link is considered down. A handshake between two busy brokers
+   * can take much of the grace period. An isolated leader remains the leader during the grace period, but cannot
+   * commit writes without a quorum.
    */
   streamGraceMs: 500,
   /**
-   * Disk write latency above which the broker stops acknowledging heartbeats, so that its peers treat it as
-   * unresponsive.
+   * Latency threshold for a slow disk. While a write is pending for longer, the broker stops acknowledging
+   * heartbeats, so that peers consider the broker unresponsive.
    */
   diskSlowMs: 300,
   /** Default amount of disk space that is reserved and cannot be used for records. */
   diskReserveBytes: 268_435_456,
   /**
-   * Maximum time to wait for a leader election, either before PartitionLeader returns NO_LEADER or for all
-   * partitions of a new topic.
+   * Maximum time that a request waits for a leader election. For example, PartitionLeader returns NO_LEADER after
+   * this time. The limit also applies to waiting for the leaders of a new topic.
    */
   leaderWaitMsMax: 2_000,
   /** Timeout for requests that do not specify a deadline. */
@@ -28,35 +30,33 @@ export const LIMITS = {
   /** Maximum request timeout. */
   timeoutMsMax: 30_000,
   /**
-   * Throttle (see `ThrottleConfig`) for starting existing Raft groups and for delivering link events, such as a
-   * lost leader, to them.
+   * Throttle for starting existing Raft groups and for delivering link events (such as a lost leader) to Raft
+   * groups. See `ThrottleConfig`.
    */
   groupsThrottle: { burstMax: 256, unsettledMax: 192, intervalMs: 5, timeSliceMs: 50 },
   /** Maximum bytes buffered for one peer. Above this limit the link is considered stuck and is closed. */
   peerBufferBytesMax: 67_108_864,
-  /** Maximum number of voters and learners accepted in a Raft group membership that a peer reports. */
+  /** Maximum number of members (voters and learners) in a Raft group membership received from a peer. */
   groupMembersMax: 64,
   /**
-   * Maximum time that a vote request waits for its Raft group to be created on this broker and for the vote to be
-   * persisted.
+   * Maximum time to wait before responding to a vote request. The wait covers creating the Raft group on this
+   * broker and persisting the vote.
    */
   voteWaitMs: 1_000,
-  /** Maximum size of a fetch response. A single larger batch is still returned. */
+  /** Maximum size of a fetch response. The first batch is returned even if it exceeds this limit. */
   fetchBytesMax: 2_097_152,
-  /**
-   * Size limit of a fetch response if the request does not specify one. A single larger batch is still returned.
-   */
+  /** Default size limit of a fetch response. The first batch is returned even if it exceeds this limit. */
   fetchBytesDefault: 1_048_576,
   /**
    * Maximum total size of partially received client requests. Above this limit the oldest partial request is
    * aborted.
    */
   partialRequestBytesMax: 134_217_728,
-  /** Time without new data after which a partially received request is aborted. */
+  /** Idle timeout for a partially received request. The request is aborted if no data arrives for this long. */
   partialRequestStallMsMax: 30_000,
   /**
-   * Memory budget for records, divided evenly among a broker's consume streams. A stream whose portion is smaller
-   * than a batch reads one batch at a time.
+   * Maximum total memory for records in a broker's consume streams. Each stream gets an equal share. If the share
+   * is smaller than a batch, the stream reads one batch at a time.
    */
   consumeBytesMax: 134_217_728,
   /**
@@ -65,15 +65,15 @@ export const LIMITS = {
    */
   unreadBytesMax: 67_108_864,
   /**
-   * Time after which a stream whose client reads nothing counts as stalled. Stalled streams are closed when
-   * `unreadBytesMax` is exceeded.
+   * Stall timeout for response streams. A stream is stalled if its client reads nothing for this long. Stalled
+   * streams are closed when `unreadBytesMax` is exceeded.
    */
   unreadStallMsMax: 10_000,
   /** Default for the maximum time that a leadership transfer may block writes. */
   maxBlockMsDefault: 1_000,
   /**
-   * Maximum time that a transfer for leader balancing may block writes. The limit is low because balancing is never
-   * urgent.
+   * Maximum time that a leadership transfer may block writes during leader balancing. The limit is low because
+   * balancing is never urgent.
    */
   balanceBlockMsMax: 250,
   /** Default interval between retention checks of all partitions. */
@@ -82,12 +82,15 @@ export const LIMITS = {
   retentionBatchPartitionsMax: 256,
   /** Delay between consecutive batches of partitions within one retention or log cleaner pass. */
   retentionBatchDelayMs: 20,
-  /** Default time for which all brokers must have supported a feature level before it is activated. */
+  /**
+   * Default delay before the controller activates a feature level, measured from when all brokers support the
+   * level.
+   */
   featureLevelDelayMs: 600_000,
-  /** Backoff before retrying a failed broker registration or another failed controller command. */
+  /** Backoff before retrying a failed controller command, such as a broker registration. */
   registerRetryMs: 100,
-  /** Backoff before a broker whose disk was mistakenly declared lost tries to rejoin the cluster. */
+  /** Backoff between attempts to rejoin the cluster after this broker's disk was mistakenly declared lost. */
   rejoinRetryMs: 1_000,
-  /** Minimum interval between repeated log messages about a condition that the broker is waiting for. */
+  /** Minimum interval between repeated "waiting for ..." log messages. */
   waitLogMs: 5_000,
 } as const;

@@ -1,6 +1,6 @@
 /**
- * Interfaces for inter-broker communication. They are implemented over gRPC in production and in memory by the
- * simulator.
+ * Interfaces for inter-broker communication. Production uses a gRPC implementation, and the simulator uses an
+ * in-memory implementation.
  */
 
 import type { LeadershipReport } from '../../cluster/leadership-change.js';
@@ -29,18 +29,21 @@ export interface InGroup<M> {
   readonly message: M;
 }
 
-/** A message in which a Raft group's leader announces that it is the leader or has stepped down. */
+/** A message that announces a Raft group's new leader or a leader's step-down. */
 export interface LeaderAnnouncement {
   readonly group: RaftGroupId;
   readonly term: Term;
   /** The leader's broker ID. Undefined if the sender has stepped down and does not know its successor. */
   readonly leader: BrokerId | undefined;
   readonly inSyncReplicas: readonly BrokerId[];
-  /** Time at which the leadership started, in milliseconds since the Unix epoch on the leader's clock. */
+  /** Start time of the leadership on the leader's clock, in milliseconds since the Unix epoch. */
   readonly leaderSinceMs: number;
-  /** Cause and timings of the leader change. Only the first announcement of a term includes them. */
+  /** Cause and timings of the leader change. Set only in the first announcement of a term. */
   readonly report?: LeadershipReport | undefined;
-  /** Reason why the sender resigned. Undefined if it is still the leader or was deposed by a higher term. */
+  /**
+   * Reason why the sender resigned as leader. Undefined if the sender is still the leader, or stepped down because
+   * it saw a higher term.
+   */
   readonly resigned?: ResignationCause | undefined;
 }
 
@@ -63,11 +66,14 @@ export interface SubmitResult {
   readonly result: Uint8Array;
 }
 
-/** Sends messages to peers. A message is dropped if no stream to the peer is open, because Raft retransmits it. */
+/**
+ * Sends messages to peers. Messages are dropped if no stream to the peer is open. Raft retransmits dropped
+ * messages.
+ */
 export interface PeerTransport {
   /**
-   * Opens streams to a peer and keeps them open. Each failed connection attempt moves on to the next of
-   * `addresses`. A later call replaces the addresses without affecting open streams.
+   * Opens streams to a peer and keeps them open. After a failed connection attempt, tries the next address in
+   * `addresses`. Calling this method again replaces the addresses without affecting open streams.
    */
   connect(peer: BrokerId, addresses: readonly string[]): void;
   /**
@@ -83,8 +89,8 @@ export interface PeerTransport {
   sendAppendReplies(to: BrokerId, replies: readonly InGroup<ReplicationReply>[]): void;
   sendHeartbeat(to: BrokerId, sequence: number): void;
   /**
-   * Sends vote requests to a peer. Rejects if the peer is unreachable, in which case the election timeout triggers
-   * a retry.
+   * Sends RequestVote messages to a peer. Rejects if the peer is unreachable. Raft then retries after the election
+   * timeout.
    */
   requestVotes(
     to: BrokerId,
@@ -110,15 +116,21 @@ export interface PeerTransport {
 /** Log compaction progress of one replica. */
 export interface CleanerProgress {
   /**
-   * Log index up to which the replica is durably compacted, so that no key appears twice up to this index. 0 if
-   * nothing is compacted.
+   * Last log index that the replica has durably compacted, or 0 if nothing is compacted. Each key appears at most
+   * once up to this index.
    */
   readonly cleanedIndex: LogIndex;
-  /** Brokers that host a replica of the partition, including learners, according to this replica. */
+  /**
+   * Brokers that host a replica of the partition, including learners. The list reflects the reporting replica's
+   * view of the membership.
+   */
   readonly members: readonly BrokerId[];
 }
 
-/** Reason why a peer rejects a broker with CLUSTER_MISMATCH. It is sent in the error's `refusal` metadata key. */
+/**
+ * Reason why a peer rejects a broker with CLUSTER_MISMATCH. The reason is sent in the error's `refusal` metadata
+ * key.
+ */
 export type PeerRejectionReason =
   | 'UNKNOWN'
   | 'REMOVED'
@@ -140,13 +152,13 @@ export interface ExternalAddresses {
 
 /** The identity that a broker sends at the start of every inter-broker call or stream. */
 export interface PeerIdentity {
-  /** Cluster ID, or an empty string if the broker does not know it yet. */
+  /** Cluster ID, or an empty string if the broker has not learned the ID yet. */
   readonly clusterId: string;
   readonly broker: BrokerId;
   readonly incarnation: string;
   /** Advertised inter-broker address (HOST:PORT). */
   readonly peerAddress: string;
-  /** Last applied index of the metadata log. Brokers compare it to determine which has newer metadata. */
+  /** Last applied index of the metadata log. The broker with the higher index has newer metadata. */
   readonly metadataIndex: number;
   /** Highest feature level that the broker supports. */
   readonly featureLevel: number;
@@ -157,33 +169,35 @@ export interface PeerIdentity {
   readonly outside?: ExternalAddresses | undefined;
 }
 
-/** Callbacks through which the transport delivers inbound messages and connection events to the broker. */
+/** Callbacks that the transport uses to deliver inbound messages and connection events to the broker. */
 export interface PeerEvents {
-  /** This broker's identity, which the transport sends at the start of every inter-broker call or stream. */
+  /** This broker's identity. The transport sends it at the start of every inter-broker call or stream. */
   readonly identity: PeerIdentity;
   /**
    * Validates the identity of a connecting peer.
    *
    * @throws BellwetherError CLUSTER_MISMATCH if the peer belongs to another cluster, has lost its disk or was
-   * removed; NO_LEADER if this broker cannot decide yet; STORAGE_FAILED or SHUTTING_DOWN if this broker has failed
-   * or stopped.
+   * removed.
+   * @throws BellwetherError NO_LEADER if this broker cannot validate the peer yet.
+   * @throws BellwetherError STORAGE_FAILED or SHUTTING_DOWN if this broker has failed or stopped.
    */
   admit(peer: PeerIdentity): void;
   /**
    * Returns whether this broker's outbound streams to the peer are open. The transport acknowledges the peer's
-   * heartbeats only in that case, so a link that works in only one direction is down on both sides. Otherwise,
-   * followers would indefinitely trust a leader that cannot announce that it has stepped down (B26).
+   * heartbeats only while these streams are open, so both brokers detect an asymmetric network partition.
+   * Otherwise, a leader might be unable to announce its step-down, and its followers would never start an election
+   * (B26).
    */
   isConnectedTo(peer: BrokerId): boolean;
-  /** Called when the replication stream to the peer opens. `dataStreamClosed` is called when it closes. */
+  /** Called when the replication stream to the peer opens. See also `dataStreamClosed`. */
   dataStreamOpened(peer: BrokerId): void;
   dataStreamClosed(peer: BrokerId): void;
-  /** Called when the heartbeat stream to the peer opens. `heartbeatStreamClosed` is called when it closes. */
+  /** Called when the heartbeat stream to the peer opens. See also `heartbeatStreamClosed`. */
   heartbeatStreamOpened(peer: BrokerId): void;
   heartbeatStreamClosed(peer: BrokerId): void;
   /**
-   * Called when the heartbeat stream has broken and is reconnecting while the peer's port still accepts
-   * connections. Either `heartbeatStreamOpened` or `heartbeatStreamClosed` follows.
+   * Called when a broken heartbeat stream starts to reconnect. This happens only if the peer's port still accepts
+   * connections. The next event is `heartbeatStreamOpened` or `heartbeatStreamClosed`.
    */
   heartbeatStreamReconnecting(peer: BrokerId): void;
   /** Called when the peer acknowledges the heartbeat with the given sequence number. */
@@ -196,9 +210,9 @@ export interface PeerEvents {
     announcements: readonly LeaderAnnouncement[],
   ): void;
   /**
-   * Applies backpressure to replication. Returns undefined if this broker is keeping up with incoming appends.
-   * Otherwise returns a promise, and the transport stops reading appends until it resolves, so that flow control
-   * slows the senders.
+   * Applies backpressure to replication. Returns undefined if this broker is keeping up with incoming appends, and
+   * a promise otherwise. The transport stops reading appends until the promise resolves, so that flow control slows
+   * the senders.
    */
   caughtUp(): Promise<void> | undefined;
   appendRepliesReceived(from: BrokerId, replies: readonly InGroup<ReplicationReply>[]): void;

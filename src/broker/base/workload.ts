@@ -1,17 +1,17 @@
 /**
- * Tracks whether this broker is under heavy load from processing thousands of Raft groups. Its peers are then
- * usually under the same load and respond slowly.
+ * Tracks whether this broker is under heavy load from processing thousands of Raft groups. Under such load, peers
+ * are usually busy too and respond slowly.
  */
 
 import type { Clock } from './clock.js';
 
 /**
- * Time after heavy or background load, such as mass partition creation or elections, during which failure detection
- * still uses the extended heartbeat timeout.
+ * Duration of the extended heartbeat timeout after heavy or background load ends. Examples of such load are mass
+ * partition creation and mass elections.
  */
 const RECENT_LOAD_WINDOW_MS = 5_000;
 /**
- * Time after the last `markHeavy` call during which the load counts as heavy and the ready loop batches more input
+ * Duration of the heavy load state after each `markHeavy` call. In this state, the ready loop batches more input
  * per pass.
  */
 const HEAVY_LOAD_WINDOW_MS = 200;
@@ -25,14 +25,15 @@ export class Workload {
     this.#clock = clock;
   }
 
-  /** Records heavy load. Callers invoke it repeatedly while the load lasts. */
+  /** Records heavy load. Call this method repeatedly while the load lasts. */
   markHeavy(): void {
     this.#heavyAtMs = this.#clock.monotonicMs();
     this.markBusy();
   }
 
   /**
-   * Records background load, which extends the heartbeat timeout but does not change batching in the ready loop.
+   * Records background load. Background load extends the heartbeat timeout but does not change batching in the
+   * ready loop.
    */
   markBusy(): void {
     this.#busyAtMs = this.#clock.monotonicMs();

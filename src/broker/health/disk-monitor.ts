@@ -1,7 +1,7 @@
 /**
- * Detects a stalled disk. A broker whose disk hangs must not appear alive (B27), so it first stops acknowledging
- * its peers' heartbeats. If the stall continues, it resigns all leaderships and announces the resignations, so that
- * followers do not have to wait for the link to time out.
+ * Detects a stalled disk. A broker with a stalled disk must not appear alive to its peers (B27). The broker first
+ * stops acknowledging heartbeats. If the stall continues, the broker resigns as leader of all its Raft groups. It
+ * announces the resignations so that followers do not wait for the heartbeat timeout.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -11,25 +11,29 @@ import type { Clock } from '../base/clock.js';
 import { type DiskSpace, diskSpaceOf } from './disk-space.js';
 import { LIMITS } from '../base/limits.js';
 
-/** Disk write latency above which the broker resigns the leadership of all its Raft groups. */
+/**
+ * Latency threshold for a stalled disk. If a write is pending for longer, the broker resigns as leader of all its
+ * Raft groups.
+ */
 export const DISK_STALL_MS = 500;
 /**
  * Maximum bytes waiting to be written to disk, across all partitions. Above this limit, client writes are rejected.
  */
 export const CLIENT_WRITE_BYTES_MAX = 134_217_728;
 /**
- * Write backlog above which the broker stops reading replicated entries from the network. This limit plus
- * `CLIENT_WRITE_BYTES_MAX` must stay below the journal's own limit on pending bytes.
+ * Maximum write backlog for replication. Above this limit, the broker applies backpressure and stops reading
+ * replicated entries from the network. The sum of this limit and `CLIENT_WRITE_BYTES_MAX` must stay below the
+ * journal's limit on pending bytes.
  */
 export const REPLICA_WRITE_BYTES_MAX = 134_217_728;
-/** Interval between checks of whether the write backlog has drained. */
+/** Polling interval while waiting for the write backlog to drain. */
 export const WRITE_BACKLOG_POLL_MS = 5;
 
 /** The writes that have been submitted to the journal but are not yet durable. */
 export interface PendingWrites {
-  /** Returns the submission time of the oldest pending write, or Infinity if there is none. */
+  /** Returns the submission time of the oldest pending write, or Infinity if no write is pending. */
   readonly oldestMs: () => number;
-  /** Returns the total size of the pending writes, which stay in memory until they are on disk. */
+  /** Returns the total size of the pending writes. Writes stay in memory until they are on disk. */
   readonly bytes: () => number;
 }
 
@@ -40,7 +44,7 @@ export class DiskMonitor {
   readonly #onStalled: (pendingMs: number) => void;
   #oldestMs = Infinity;
   #lastBeatMs = 0;
-  /** Time for which the oldest pending write has waited, excluding this process's own event loop lag. */
+  /** Age of the oldest pending write, excluding this process's event loop lag. */
   #pendingMs = 0;
   #stalled = false;
 

@@ -1,7 +1,7 @@
 /**
- * Monitors free disk space and rejects produce requests when it falls below a reserve. The reserve lets a broker
- * with a full disk still vote, lead and persist deletions, so it keeps serving reads and recovers without
- * intervention.
+ * Monitors free disk space and rejects produce requests when free space falls below a reserve. The reserve leaves
+ * room to persist votes, leader changes and deletions. A broker with a full disk therefore keeps serving reads and
+ * recovers without intervention.
  *
  * RabbitMQ and Redpanda also block producers when free disk space is low.
  */
@@ -13,33 +13,33 @@ import type { Clock } from '../base/clock.js';
 import { LIMITS } from '../base/limits.js';
 
 /**
- * Lower bound of the write backlog limit, regardless of free disk space. The ballast file is large enough to absorb
- * this backlog.
+ * Minimum value of the write backlog limit, regardless of free disk space. The ballast file (preallocated emergency
+ * space) is large enough to absorb a backlog of this size.
  */
 export const WRITE_BACKLOG_BYTES_MIN = 4_194_304;
 /** Interval between free space checks while free space is close to the reserve. */
 export const DISK_SPACE_CHECK_INTERVAL_MS = 200;
-/** Interval between free space checks while free space is ample (see `AMPLE_RESERVE_MULTIPLE`). */
+/** Interval between free space checks while free space is far above the reserve (see `AMPLE_RESERVE_MULTIPLE`). */
 export const AMPLE_SPACE_CHECK_INTERVAL_MS = 1_000;
 /** Minimum interval between attempts to reclaim the space of deleted data while disk space is low. */
 export const RECLAIM_SPACE_INTERVAL_MS = 5_000;
 
-/** Free space is ample if it is at least this multiple of the reserve and at least `AMPLE_FREE_BYTES`. */
+/**
+ * Threshold for ample free space, as a multiple of the reserve. Free space must also be at least
+ * `AMPLE_FREE_BYTES`.
+ */
 const AMPLE_RESERVE_MULTIPLE = 4;
 const AMPLE_FREE_BYTES = 1_073_741_824;
-/** A broker's write backlog is limited to the free space above the reserve, divided by this number. */
+/** Divisor for the write backlog limit: (free space - `requiredFreeBytes`) / `BACKLOG_DIVISOR`. */
 const BACKLOG_DIVISOR = 8;
 
 /** The storage operations that disk space monitoring depends on. */
 export interface DiskSpaceSource {
-  /** Returns the free space on the data directory's disk. Rejects if it cannot be determined. */
+  /** Returns the free space on the data directory's disk. Rejects if the free space cannot be determined. */
   readonly freeBytes: () => Promise<number>;
-  /**
-   * Returns whether a write has run out of disk space. It remains true after that write until `reportFreeSpace` is
-   * called.
-   */
+  /** Returns whether a write has run out of disk space. The flag stays set until `reportFreeSpace` is called. */
   readonly isFull: () => boolean;
-  /** Returns the number of bytes of the ballast file that are not allocated yet. */
+  /** Returns the number of bytes that remain to be allocated for the ballast file. */
   readonly ballastMissingBytes: () => number;
   /** Reports the free space to the journal. The argument is undefined if free space is ample. */
   readonly reportFreeSpace: (freeBytes: number | undefined) => void;
@@ -62,7 +62,8 @@ export class DiskSpace {
   #cancel: (() => void) | undefined;
 
   /**
-   * @param reserveBytes Free space below which records are rejected. They are accepted again at 125% of this value.
+   * @param reserveBytes Minimum free space for accepting records. After the broker starts rejecting records, it
+   * resumes when free space reaches 125% of this value.
    */
   constructor(
     clock: Clock,
@@ -95,7 +96,7 @@ export class DiskSpace {
     this.#cancel = undefined;
   }
 
-  /** Free space at the last check, or Infinity if it cannot be determined. */
+  /** Free disk space at the last check, or Infinity if the free space is unknown. */
   get freeBytes(): number {
     return this.#freeBytes;
   }
@@ -105,7 +106,7 @@ export class DiskSpace {
     return this.#isLow || this.#source.isFull();
   }
 
-  /** Sets the callback that runs after each check that finds disk space low. */
+  /** Sets the callback that runs whenever a periodic check detects low disk space. */
   onLowSpace(act: () => void): void {
     this.#onLowSpace = act;
   }
@@ -126,9 +127,9 @@ export class DiskSpace {
   }
 
   /**
-   * Returns the current limit on bytes waiting to be written to disk, at most `bytesMax`. The limit shrinks as free
-   * space approaches the reserve, so that in-flight writes still fit when the broker starts rejecting records, even
-   * if several brokers share the disk.
+   * Returns the current limit on the write backlog, at most `bytesMax`. The limit shrinks as free space approaches
+   * the reserve. This leaves room for in-flight writes when the broker starts rejecting records, even if several
+   * brokers share the disk.
    */
   backlogMax(bytesMax: number): number {
     const allowedBytes = (this.#freeBytes - this.requiredFreeBytes) / BACKLOG_DIVISOR;

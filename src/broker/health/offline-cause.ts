@@ -1,4 +1,4 @@
-/** The reason why a broker takes its replica of one Raft group offline while its other replicas keep running. */
+/** The reason why a broker takes a single replica offline. The broker's other replicas keep running. */
 
 import type { SafetyViolationError } from '../../raft/safety-checks.js';
 import type { BrokerId } from '../../raft/types.js';
@@ -8,14 +8,14 @@ import type { OfflineReason } from './readiness.js';
 export interface OfflineCause {
   readonly reason: OfflineReason;
   readonly found: string;
-  /** The end of the log message, which says how to bring the replica back online. */
+  /** Instructions for bringing the replica back online. They are appended to the log message. */
   readonly next: string;
 }
 
 /**
- * Describes a replica whose leader sent data in a format from a newer release. The replica neither votes nor
- * acknowledges entries until the broker is upgraded to a release that supports the format. The unsupported data is
- * never written to disk.
+ * Returns the offline cause for a replica that received data in a newer format from its leader. The replica neither
+ * votes nor acknowledges entries until the broker is upgraded to a release that supports the format. The
+ * unsupported data is never written to disk.
  */
 export function unsupportedFormatCause(
   { what, found, known }: UnsupportedFormat,
@@ -26,8 +26,8 @@ export function unsupportedFormatCause(
 }
 
 /**
- * Describes a replica that has diverged because other replicas lost votes or entries that they had acknowledged.
- * The replica's data stays on disk.
+ * Returns the offline cause for a replica whose log has diverged. Divergence happens when other replicas lose votes
+ * or acknowledged entries. The replica's data stays on disk.
  */
 export function divergedCause({ message }: SafetyViolationError, self: BrokerId): OfflineCause {
   const next = `until the broker is restarted; run "bellwether broker replace ${self}" to resynchronize it from the leader`;

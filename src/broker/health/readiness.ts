@@ -1,13 +1,14 @@
 /**
- * Determines whether this broker can take part in commits, and reports the reasons to health checks if it cannot.
+ * Determines the broker's readiness: whether the broker can take part in committing writes. Health checks report
+ * the reasons why a broker is not ready.
  *
- * Readiness must not flap. An election or a planned controller change takes only milliseconds, so the loss of the
- * controller or the quorum counts only if it persists. A stalled disk, a fatal error and a shutdown count
- * immediately, because the broker could not acknowledge writes.
+ * Readiness must not flap. An election or a planned controller change takes only milliseconds, so the broker
+ * becomes unready only if the controller or quorum stays unavailable. A stalled disk, a fatal error or a shutdown
+ * makes the broker unready immediately, because the broker cannot acknowledge writes.
  *
- * Each reason is debounced in one direction only. A reason that is raised after a delay clears immediately. A slow
- * disk is raised immediately and clears only after the disk has been responsive for a while. As a result, no reason
- * toggles more than once per second, and a recovered broker is not kept out of service.
+ * Each reason is debounced in one direction only. A missing controller or quorum is reported after a delay and
+ * clears immediately. A slow disk is reported immediately and clears after a delay. As a result, no reason toggles
+ * more than once per second, and a recovered broker is not kept out of service.
  *
  * Related problems in other systems: nats-server#8519 (a stream reports healthy but cannot be written) and
  * redpanda#5253 (health flaps on every planned leadership transfer).
@@ -23,11 +24,9 @@ import { CLUSTER_GROUP } from '../metadata/cluster-host.js';
 import type { LeaderTable } from '../base/leader-table.js';
 import { LIMITS } from '../base/limits.js';
 
-/**
- * Time for which the quorum or the controller must be unavailable before the broker reports that it is not ready.
- */
+/** Delay before the broker reports not ready after it loses the quorum or the controller. */
 export const UNREADY_AFTER_MS = 1_000;
-/** Time for which a previously slow disk must be responsive before the broker reports ready again. */
+/** Delay before the broker reports ready again after a slow disk recovers. */
 export const DISK_READY_AFTER_MS = 1_000;
 
 export const UNREADY_REASONS = [
@@ -43,7 +42,7 @@ export const UNREADY_REASONS = [
 ] as const;
 export type UnreadyReason = (typeof UNREADY_REASONS)[number];
 
-/** Reason why a broker takes one replica offline while its other replicas keep running. */
+/** Reason why a broker takes a single replica offline. The broker's other replicas keep running. */
 export type OfflineReason = Extract<UnreadyReason, 'OLD_RELEASE' | 'DIVERGED'>;
 
 export interface UnreadyCause {
@@ -76,11 +75,11 @@ export class Readiness {
   #serving = false;
   #draining = false;
   #failure: BellwetherError | undefined;
-  /** Message for the first replica that was taken offline for each reason. */
+  /** Error messages by offline reason. Only the first message for each reason is retained. */
   readonly #offlineReplicas = new Map<OfflineReason, string>();
   /**
-   * Time since which no controller has been known, or undefined if one is known. The initial value makes a starting
-   * broker not ready immediately.
+   * Time when the controller became unknown, or undefined if the controller is known. The initial value of
+   * -Infinity skips the debounce delay, so the broker starts as not ready.
    */
   #noControllerSinceMs: number | undefined = -Infinity;
   #noQuorumSinceMs: number | undefined = -Infinity;
@@ -92,7 +91,7 @@ export class Readiness {
     this.#onChange = onChange ?? (() => undefined);
   }
 
-  /** The reasons why the broker cannot take part in commits. Empty if the broker is ready. */
+  /** The reasons why the broker is not ready. Empty if the broker is ready. */
   get causes(): readonly UnreadyCause[] {
     this.update();
     return this.#causes();
@@ -125,7 +124,7 @@ export class Readiness {
     this.update();
   }
 
-  /** Re-evaluates readiness and calls `onChange` if it has changed. */
+  /** Re-evaluates readiness and calls `onChange` if readiness has changed. */
   update(): void {
     const { table, disk, clock } = this.#broker;
     const nowMs = clock.monotonicMs();
@@ -179,7 +178,7 @@ export class Readiness {
   #unregistered(): string | undefined {
     const { id, options, cluster } = this.#broker;
     const registered = cluster.state.brokers.get(id);
-    if (registered === undefined) return `broker ${id} is not registered in its copy of the cluster metadata`;
+    if (registered === undefined) return `broker ${id} is not registered in the local cluster metadata`;
     if (registered.status === 'REPLACING') return "the broker's disk was declared lost";
     if (registered.incarnation === options.incarnation) return undefined;
     return 'the broker is not registered with its current data directory';

@@ -1,6 +1,6 @@
 /**
- * Announces to all brokers when this broker becomes the leader of a Raft group, when the group's ISR changes, and
- * when the leadership ends.
+ * Broadcasts leader announcements to all brokers. An announcement is sent when this broker becomes the leader of a
+ * Raft group, when the ISR changes, and when this broker steps down.
  */
 
 import type { LeadershipReport } from '../../cluster/leadership-change.js';
@@ -20,7 +20,8 @@ interface LedGroup {
 export interface AnnouncerEvents {
   announce(announcement: LeaderAnnouncement): void;
   /**
-   * Called once per leadership, before its first announcement. Returns the report to include in that announcement.
+   * Called once per term, before this broker first announces itself as leader. Returns the leadership report to
+   * include in the announcement.
    */
   began(group: RaftGroup): LeadershipReport;
 }
@@ -30,7 +31,9 @@ export class Announcer {
   readonly #clock: Clock;
   readonly #events: AnnouncerEvents;
   readonly #led = new Map<RaftGroupId, LedGroup>();
-  /** Terms of the Raft groups in which this broker is the leader but has not yet committed an entry. */
+  /**
+   * Current term of each Raft group where this broker has been elected leader but has not committed an entry yet.
+   */
   readonly #uncommittedTerms = new Map<RaftGroupId, Term>();
 
   constructor(self: BrokerId, clock: Clock, events: AnnouncerEvents) {
@@ -39,12 +42,14 @@ export class Announcer {
     this.#events = events;
   }
 
-  /** Announcements for all Raft groups that this broker leads, to be sent to a peer that has just connected. */
+  /**
+   * Leader announcements for all Raft groups that this broker leads. They are sent to each newly connected peer.
+   */
   get announcements(): LeaderAnnouncement[] {
     return [...this.#led.values()].map((led) => led.announcement);
   }
 
-  /** Compares the Raft group's state with its last announcement, and announces any change. */
+  /** Announces any change in the Raft group's state since the last announcement. */
   groupAdvanced(group: RaftGroup): void {
     const { id, raft } = group;
     const led = this.#led.get(id);
@@ -58,9 +63,9 @@ export class Announcer {
   }
 
   /**
-   * Announces the step-down of a leader that was never announced. For example, a leader that its predecessor
-   * removed from the group steps down on its first commit. Without this announcement, followers whose link is up
-   * would trust that leader indefinitely (L1).
+   * Announces the step-down of a leader that never announced its election. For example, a new leader steps down on
+   * its first commit if the previous leader had removed it from the Raft group. Without this announcement,
+   * followers with a healthy link to that broker would never start an election (L1).
    */
   #trackUncommittedLeader(id: RaftGroupId, raft: RaftGroup['raft']): void {
     const term = this.#uncommittedTerms.get(id);
@@ -100,7 +105,8 @@ export class Announcer {
 }
 
 /**
- * Returns the reason why the replica resigned as the leader of `term`, or undefined if a higher term deposed it.
+ * Returns the reason why the replica resigned as the leader of `term`. Returns undefined if the replica stepped
+ * down because it saw a higher term.
  */
 function resignedIn({ resignation }: RaftGroup['raft'], term: Term): ResignationCause | undefined {
   return resignation?.term === term ? resignation.cause : undefined;

@@ -1,13 +1,13 @@
 /**
- * Leader balancing: transfers each Raft group that this broker leads back to its preferred leader, after that
- * replica is in sync and its cool-down has expired. A few transfers run at a time. Each is a regular leadership
- * transfer, which catches the target up while writes continue and aborts cleanly on failure.
+ * Leader balancing: transfers leadership from this broker back to each Raft group's preferred leader. The preferred
+ * leader must be in sync, and its cool-down must have expired. A few transfers run at a time. Each is a regular
+ * leadership transfer: writes continue while the target catches up, and a failed transfer aborts cleanly.
  *
  * The design avoids two problems seen elsewhere: Kafka's auto.leader.rebalance.enable does not wait for a replica
  * to warm up (Kafka PR 22934), and Redpanda's leader balancer kept retrying a broker that was down (redpanda#2092).
  *
- * All groups share one timer, which runs only while a transfer is pending. Groups whose preferred leader is
- * unreachable are skipped, and the timer is restarted when that broker reconnects.
+ * All Raft groups share one timer. The timer runs only while a transfer is pending. A group is skipped while its
+ * preferred leader is unreachable, and the timer restarts when that broker reconnects.
  */
 
 import { preferredLeader } from '../../cluster/preferred.js';
@@ -26,7 +26,10 @@ export const BALANCE_TRANSFERS_IN_FLIGHT_MAX = 8;
 export const BALANCE_TRANSFERS_PER_SECOND_MAX = 40;
 /** Minimum interval between leader balancing rounds. */
 export const BALANCE_ROUND_MS = 100;
-/** Initial backoff before retrying a transfer to the preferred leader. It doubles after each failed transfer. */
+/**
+ * Initial backoff before retrying a transfer to the preferred leader. The backoff doubles after each failed
+ * transfer.
+ */
 export const BALANCE_RETRY_MS = 1_000;
 /** Maximum backoff before retrying a transfer to the preferred leader. */
 const BALANCE_RETRY_MS_MAX = 60_000;
@@ -55,8 +58,8 @@ export class Balancer {
   /** Raft groups that this broker leads in place of their preferred leader, keyed by the preferred leader. */
   readonly #imbalanced = new Map<BrokerId, Set<LedGroup>>();
   /**
-   * Start of each broker's cool-down: the time when it last reconnected, stepped down as a preferred leader or
-   * declined a transfer.
+   * Start time of each broker's cool-down. The cool-down restarts when the broker reconnects, steps down as a
+   * preferred leader, or declines a transfer.
    */
   readonly #coolDownStartMs = new Map<BrokerId, number>();
   #transfersInFlight = 0;
@@ -79,8 +82,8 @@ export class Balancer {
 
   /**
    * Returns the remaining cool-down, in milliseconds, before the balancer may transfer `group` to `broker`. The
-   * cool-down restarts when the group's leader changes, and when the broker reconnects or steps down as a preferred
-   * leader.
+   * cool-down restarts when the group's leader changes, when the broker reconnects, or when the broker steps down
+   * as a preferred leader.
    */
   coolDownMs(group: RaftGroupId, broker: BrokerId): number {
     const nowMs = this.#broker.clock.monotonicMs();
@@ -117,8 +120,8 @@ export class Balancer {
   }
 
   /**
-   * Starts the cool-down of a peer that has just started or reconnected, so that it gets leadership only after it
-   * has been stable.
+   * Starts the cool-down of a peer that has just started or reconnected. The peer must stay connected for the whole
+   * cool-down before it receives leadership.
    */
   linkUp(peer: BrokerId): void {
     this.#startCoolDown(peer);
@@ -126,21 +129,21 @@ export class Balancer {
   }
 
   /**
-   * Handles a broker's step-down. If the broker is the group's preferred leader, its cool-down restarts, because it
-   * is failing, is shutting down or was asked to step down.
+   * Handles a broker's step-down. Restarts the broker's cool-down if the broker is the group's preferred leader. A
+   * preferred leader steps down only if it is failing, is shutting down, or was asked to.
    */
   resigned(broker: BrokerId, group: RaftGroupId): void {
     const { state } = this.#broker.cluster;
     if (preferredLeader(state, group, state.clusterMembership.voters) === broker) this.#startCoolDown(broker);
   }
 
-  /** Starts the cool-down of a broker that declined a leadership transfer because its disk space is low. */
+  /** Starts the cool-down of a broker that declined a leadership transfer due to low disk space. */
   declined(broker: BrokerId): void {
     this.#startCoolDown(broker);
     this.#diskFullTransfers.declined(broker);
   }
 
-  /** Stops starting transfers. Called when the broker drains or stops. */
+  /** Prevents new leadership transfers. Called when the broker begins a controlled shutdown or stops. */
   stop(): void {
     this.#stopped = true;
     this.#diskFullTransfers.stop();
@@ -173,7 +176,9 @@ export class Balancer {
     if (this.#broker.isAlive(preferred)) this.#armAt(this.#dueMs(led, preferred));
   }
 
-  /** Returns the time at which the cool-downs of both the Raft group and `broker` have expired. */
+  /**
+   * Returns the later of two times: the end of the Raft group's cool-down and the end of the broker's cool-down.
+   */
   #coolDownEndMs({ sinceMs }: LedGroup, broker: BrokerId): number {
     return Math.max(sinceMs, this.#coolDownStartMs.get(broker) ?? -Infinity) + this.settings.coolDownMs;
   }
@@ -214,8 +219,8 @@ export class Balancer {
   }
 
   /**
-   * Starts a transfer to the preferred leader. If that replica cannot take over yet, sets a retry time and returns
-   * false.
+   * Starts a leadership transfer to the preferred leader. If the preferred leader is not eligible yet, schedules a
+   * retry and returns false.
    */
   #startTransfer(led: LedGroup, preferred: BrokerId, nowMs: number): boolean {
     const { raft, id } = led.host;
@@ -233,10 +238,7 @@ export class Balancer {
     return true;
   }
 
-  /**
-   * Handles a failed transfer with exponential backoff, so that a target that keeps failing causes little
-   * disruption.
-   */
+  /** Applies exponential backoff after a failed transfer, to limit the disruption from repeated failures. */
   #transferFailed(led: LedGroup): void {
     this.#ended(led);
     const backoffMs = BALANCE_RETRY_MS * 2 ** led.failures;

@@ -1,10 +1,10 @@
 /**
- * Transfers partition leadership away from this broker while its disk space is low, because this broker rejects
- * records that a follower with free space could accept.
+ * Transfers partition leadership away from this broker while its disk space is low. This broker rejects produce
+ * requests, but a follower with free space could accept them as the new leader.
  *
- * Brokers do not know each other's free space. A target whose disk space is also low declines the TimeoutNow
- * request and is skipped for a while. If all disks are low, leadership does not move. Leader balancing transfers
- * are declined in the same way, so leadership does not return until space is available.
+ * Brokers do not know each other's free space. A target that is also low on disk space declines the TimeoutNow
+ * request and is skipped for a backoff period. If all brokers are low on disk space, leadership does not move. This
+ * broker also declines leader balancing transfers, so leadership does not return until disk space is available.
  */
 
 import type { ClusterState } from '../../cluster/cluster-state.js';
@@ -19,18 +19,16 @@ import type { LeaderTable } from '../base/leader-table.js';
 import { LIMITS } from '../base/limits.js';
 import type { InGroup } from '../base/peer-port.js';
 
-/** Maximum number of leadership transfers to start after each check that finds disk space low. */
+/** Maximum number of leadership transfers to start per disk space check. */
 export const DISK_FULL_TRANSFERS_PER_CHECK_MAX = 16;
 /** Maximum number of concurrent leadership transfers while disk space is low. */
 const DISK_FULL_TRANSFERS_IN_FLIGHT_MAX = 32;
-/** Backoff before retrying the transfer of a partition whose leadership did not move. */
+/** Backoff before retrying a failed leadership transfer for a partition. */
 const DISK_FULL_TRANSFER_RETRY_MS = 2_000;
-/**
- * Time for which a broker is skipped as a target after it declined a transfer because its own disk space is low.
- */
+/** Backoff before retrying a target broker that declined a leadership transfer due to low disk space. */
 const DECLINED_TARGET_BACKOFF_MS = 10_000;
 
-/** Transfer causes for which the target must have free disk space. */
+/** Kinds of leadership transfer that require free disk space on the target broker. */
 const CAUSES_REQUIRING_DISK_SPACE: ReadonlySet<TransferCause> = new Set<TransferCause>([
   'DISK_FULL',
   'BALANCED',
@@ -42,7 +40,7 @@ export interface TransferringBroker {
   readonly clock: Clock;
   readonly table: LeaderTable;
   readonly cluster: { readonly state: ClusterState };
-  /** The disk space monitor, which runs a callback after each check that finds disk space low. */
+  /** The disk space monitor. It runs the callback whenever a check detects low disk space. */
   readonly disk: { readonly space: { onLowSpace(act: () => void): void } };
   isAlive(broker: BrokerId): boolean;
   log(message: string, fields?: Readonly<Record<string, unknown>>): void;
@@ -59,7 +57,10 @@ export function requiresDiskSpace({ group, message }: InGroup<{ readonly cause: 
 export class DiskFullTransfers {
   readonly #broker: TransferringBroker;
   readonly #led: () => Iterable<RaftGroup>;
-  /** Time until which each broker that declined a transfer is skipped. */
+  /**
+   * Backoff deadline of each broker that declined a transfer. The broker is not chosen as a target before its
+   * deadline.
+   */
   readonly #declinedUntilMs = new Map<BrokerId, number>();
   /** Earliest retry time for each Raft group whose transfer was already attempted. */
   #retryAtMs = new Map<RaftGroupId, number>();
@@ -75,18 +76,18 @@ export class DiskFullTransfers {
     });
   }
 
-  /** Records that `broker` declined a transfer because its disk space is also low. */
+  /** Records that `broker` declined a leadership transfer due to low disk space. */
   declined(broker: BrokerId): void {
     const nowMs = this.#broker.clock.monotonicMs();
     this.#declinedUntilMs.set(broker, nowMs + DECLINED_TARGET_BACKOFF_MS);
   }
 
-  /** Stops starting transfers. Called when the broker drains or stops. */
+  /** Prevents new leadership transfers. Called when the broker begins a controlled shutdown or stops. */
   stop(): void {
     this.#stopped = true;
   }
 
-  /** Starts as many transfers as the limits allow. Runs after each check that finds disk space low. */
+  /** Starts as many leadership transfers as the limits allow. Runs whenever a check detects low disk space. */
   #round(): void {
     const nowMs = this.#broker.clock.monotonicMs();
     const led = [...this.#led()].filter(({ id }) => id !== CLUSTER_GROUP);

@@ -1,10 +1,10 @@
 /**
- * Controlled shutdown: before the broker stops, it transfers each leadership to a fully caught-up follower
- * (Ongaro's thesis, section 3.10; Kafka KIP-11). Writes to a partition are blocked only for the milliseconds that
- * its own transfer takes.
+ * Controlled shutdown: before the broker stops, it transfers the leadership of each Raft group to a fully caught-up
+ * follower (Ongaro's thesis, section 3.10; Kafka KIP-11). Each partition blocks writes only during its own
+ * transfer, which takes milliseconds.
  *
- * Once draining starts, the broker no longer campaigns or accepts leadership transfers (`RaftConfig.mayLead`), so
- * leadership cannot return to it. A target that is also draining rejects the transfer immediately.
+ * A draining broker does not start elections or accept leadership transfers (`RaftConfig.mayLead`), so it cannot
+ * become a leader again. If the target is also draining, the target rejects the transfer immediately.
  */
 
 import type { BrokerId, RaftGroupId } from '../../raft/types.js';
@@ -15,13 +15,13 @@ import { LIMITS } from '../base/limits.js';
 
 /** Maximum time that a broker spends transferring leadership during a controlled shutdown. */
 export const DRAIN_MS_MAX = 2_000;
-/** Interval between checks for leaderships that remain to be transferred. */
+/** Polling interval while waiting for leadership transfers to complete. */
 const DRAIN_POLL_MS = 5;
 /** Maximum time to wait for the new leaders' announcements after all leaderships have been transferred. */
 export const SUCCESSOR_WAIT_MS = 300;
 /**
- * Time for which the broker keeps running after draining, so that it can redirect late requests and clients can
- * reach the new leaders.
+ * Delay between the end of draining and shutdown. During the delay, the broker redirects late requests to the new
+ * leaders.
  */
 export const LINGER_MS = 50;
 
@@ -31,8 +31,8 @@ export interface DrainContext {
   readonly table: LeaderTable;
   groups(): Iterable<RaftGroup>;
   /**
-   * Delivers a Raft group's pending link events, so that the group does not transfer leadership to a broker that is
-   * down.
+   * Delivers a Raft group's pending link events, so that an unreachable broker is not chosen as the transfer
+   * target.
    */
   expedite(group: RaftGroupId): void;
   /** Called when draining starts, to stop leader balancing and mark the broker as not ready. */
@@ -55,11 +55,11 @@ export class Drain {
   }
 
   /**
-   * Transfers all leaderships that can be transferred and waits until the new leaders are known, for at most
-   * `timeoutMs`. By then, accepted writes have been acknowledged and new writes are redirected. The method then
-   * waits `LINGER_MS` to redirect late requests.
+   * Transfers leadership of as many Raft groups as possible, and waits up to `timeoutMs` for the new leaders to be
+   * announced. Once a new leader is known, pending writes have been acknowledged and new writes are redirected. The
+   * method then waits another `LINGER_MS` to redirect late requests.
    *
-   * @returns The Raft groups that this broker still leads, because no follower caught up or none is eligible.
+   * @returns The Raft groups that this broker still leads because no eligible follower caught up.
    */
   async run(timeoutMs: number): Promise<readonly RaftGroupId[]> {
     const { clock } = this.#context;
@@ -101,13 +101,17 @@ function pause(clock: Clock, pauseMs: number): Promise<void> {
   });
 }
 
-/** Starts a leadership transfer unless one is in progress. Returns false if no follower can take over. */
+/**
+ * Starts a leadership transfer if no transfer is in progress. Returns false if no follower is eligible to become
+ * the leader.
+ */
 function startTransfer(context: DrainContext, group: RaftGroup): boolean {
   const { self, clock } = context;
   const { raft } = group;
   context.expedite(group.id);
   if (raft.transferTarget !== undefined) return true;
-  // A new leader cannot start a transfer until it has committed an entry in its term, which will happen shortly.
+  // A new leader must commit an entry in its term before it can transfer leadership. That commit is expected
+  // shortly.
   if (!raft.leadsWithCommit) return raft.voters.some((voter) => voter !== self && raft.isAlive(voter));
   const { ok } = raft.transferLeadership(
     clock.monotonicMs(),

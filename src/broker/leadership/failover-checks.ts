@@ -26,7 +26,7 @@ export interface FailoverContext {
   readonly clock: Clock;
   readonly table: LeaderTable;
   readonly transport: PeerTransport;
-  /** Returns the leadership history entry for a term, or undefined if it has not been recorded yet. */
+  /** Returns the leadership history entry for a term, or undefined if the entry has not been recorded yet. */
   recorded(group: RaftGroupId, term: number): LeadershipReport | undefined;
   isAlive(broker: BrokerId): boolean;
   groupOf(id: RaftGroupId): RaftGroup | undefined;
@@ -88,9 +88,10 @@ export function checkTarget(
 }
 
 /**
- * Predicts the new leader for a dry run. The result is the requested target if there is one. Otherwise, if this
- * broker is the leader, it is the follower that the Raft core would choose. Otherwise it is the first reachable
- * voter in preference order, with in-sync replicas first.
+ * Predicts the new leader for a dry run. The first matching rule applies:
+ * 1. If the request specifies a target, returns the target.
+ * 2. If this broker is the leader, returns the follower that the Raft core would choose.
+ * 3. Returns the first reachable voter in preference order. In-sync replicas take precedence.
  *
  * @throws BellwetherError NO_LEADER if no replica could be elected; TARGET_NOT_ELIGIBLE if the target is not a
  * voter.

@@ -1,7 +1,7 @@
 /**
- * Implements PartitionFailover and TransferLeadership. Both ensure that a given broker is no longer the leader, and
- * respond after another broker has committed an entry in a higher term. Concurrent requests for one partition share
- * a single failover, but each keeps its own deadline.
+ * Implements the PartitionFailover and TransferLeadership RPCs. Each RPC moves leadership away from a broker, and
+ * responds after the new leader has committed an entry in a higher term. Concurrent requests for one partition
+ * share a single failover, but each request has its own deadline.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -21,7 +21,10 @@ import type { KnownLeader } from '../base/leader-table.js';
 import { LIMITS } from '../base/limits.js';
 import { noLeader } from '../base/errors.js';
 
-/** A request to transfer leadership away from the current leader, whichever broker that is. */
+/**
+ * A request to transfer leadership away from the current leader. Unlike `FailoverRequest`, it does not name that
+ * leader.
+ */
 export type TransferLeadership = Omit<FailoverRequest, 'failedLeader' | 'dryRun'>;
 
 export interface FailoverResult {
@@ -39,16 +42,19 @@ export interface FailoverResult {
   readonly report: LeadershipReport | undefined;
 }
 
-/** A failover in progress, shared by all requests that wait for it. */
+/** A failover in progress. Concurrent requests for the same partition share it. */
 interface PendingFailover {
   readonly failedLeader: BrokerId;
-  /** Promise that rejects if the failover fails. It never resolves. */
+  /** Promise that rejects if the failover fails. The promise never resolves. */
   readonly failed: Promise<never>;
   /** Number of requests that are waiting for the failover. */
   callers: number;
   /** Latest deadline among the waiting requests. */
   deadlineMs: number;
-  /** Whether the local Raft core has started the transfer. An aborted transfer can be detected only after that. */
+  /**
+   * Whether the local Raft core has started the leadership transfer. Aborts are detected only after the transfer
+   * has started.
+   */
   transferStarted: boolean;
   readonly abort: (error: unknown) => void;
 }
@@ -81,8 +87,8 @@ export class Failover {
     const leader = await this.#awaitNewLeader(assignment, request, acceptedMs + timeoutMs);
     const failoverMs = Math.ceil(clock.monotonicMs() - acceptedMs);
     const { term } = leader;
-    // Fall back to the leadership history, because the announcement that carried the report may have been lost in a
-    // link failure.
+    // Fall back to the leadership history. A link failure may have dropped the announcement that contained the
+    // report.
     const report = leader.report ?? this.#context.recorded(assignment.group, term);
     return { newLeader: leader.leader, newTerm: term, failoverMs, outcome: 'MOVED', report };
   }
@@ -167,10 +173,10 @@ export class Failover {
     const failed = new Promise<never>((_, fail) => {
       reject = fail;
     });
-    // Prevents an unhandled rejection if no request is waiting any more.
+    // Prevents an unhandled rejection if all requests have stopped waiting.
     failed.catch(() => undefined);
     const abort = (error: unknown): void => {
-      // Remove the failed attempt so that the next request starts a new one.
+      // Remove the failed attempt so that the next request starts a new failover.
       this.#end(group, move);
       reject(error);
     };
@@ -191,8 +197,8 @@ export class Failover {
   }
 
   /**
-   * Triggers the failover: requests a leadership transfer if the old leader is alive, or starts an election if it
-   * is down.
+   * Triggers the failover. Requests a leadership transfer if the old leader is alive. Starts an election if the old
+   * leader is down.
    */
   async #trigger(
     assignment: PartitionAssignment,
@@ -206,7 +212,7 @@ export class Failover {
       group.raft.campaign(clock.monotonicMs());
       group.wake();
     }
-    // The old leader may still win an election in progress. In that case it must transfer leadership afterwards.
+    // The old leader may win an election that is already in progress, and must then transfer leadership.
     const current = await this.#leaderOf(assignment.group, move);
     if (current?.leader !== failedLeader) return;
     if (failedLeader === self && group !== undefined) {
@@ -219,13 +225,13 @@ export class Failover {
       await transport.transferLeadership(failedLeader, order, move.deadlineMs - clock.monotonicMs());
     } catch (error) {
       if (!(error instanceof BellwetherError) || error.row.retry === 'never') throw error;
-      // The old leader is unreachable or has stepped down. Keep waiting for the election that follows.
+      // The old leader is unreachable or has stepped down. Keep waiting for a new leader to be elected.
     }
   }
 
   /**
-   * Waits until the Raft group has a leader. Returns undefined if the deadline passes or no request is waiting any
-   * more.
+   * Waits until the Raft group has a leader. Returns undefined if the deadline passes or all requests have stopped
+   * waiting.
    */
   async #leaderOf(group: RaftGroupId, move: PendingFailover): Promise<KnownLeader | undefined> {
     const { clock, table } = this.#context;

@@ -1,7 +1,7 @@
 /**
- * Submits this broker's leadership reports to the replicated leadership history. One command is in flight at a
- * time, and reports that arrive meanwhile are batched into the next. A command is retried until it is accepted; the
- * history ignores duplicates.
+ * Submits this broker's leadership reports to the replicated leadership history. At most one controller command is
+ * in flight. Reports that arrive meanwhile are batched into the next command. Commands are retried until accepted,
+ * and the history ignores duplicate reports.
  */
 
 import type { RecordLeadership } from '../../cluster/commands.js';
@@ -19,7 +19,7 @@ export const LEADERSHIP_BATCH_MAX = 250;
 
 export interface RecorderContext {
   readonly clock: Clock;
-  /** Returns false after the broker has stopped or failed, which ends all submissions. */
+  /** Returns whether the broker is running. No reports are submitted after the broker has stopped or failed. */
   isServing(): boolean;
   /** Submits a command to the controller. Rejects if the command failed or its outcome is unknown. */
   submit(command: RecordLeadership): Promise<void>;

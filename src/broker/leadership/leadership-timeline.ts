@@ -1,7 +1,7 @@
 /**
- * Measures the phases of each leader change that this broker wins, using events that it already receives: link
- * failures, TimeoutNow requests and resignations. State is stored only while a Raft group has no leader and briefly
- * after this broker takes over, so idle groups use no memory.
+ * Measures the phases of each election that this broker wins. The measurements use existing events: link failures,
+ * TimeoutNow requests and resignations. State is stored only while a Raft group has no leader and briefly after
+ * this broker becomes the leader. Idle groups therefore use no memory.
  */
 
 import type { LeadershipCause, LeadershipReport, FirstWriteReport } from '../../cluster/leadership-change.js';
@@ -11,8 +11,8 @@ import type { Clock } from '../base/clock.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
 
 /**
- * Maximum time from a new leader's first commit to its first client write for that write to be reported as part of
- * the failover.
+ * Maximum delay between a new leader's first commit and its first client write. A later write is not included in
+ * the failover timings.
  */
 export const FIRST_WRITE_MS_MAX = 10_000;
 
@@ -25,13 +25,16 @@ export interface PreviousLeader {
 export interface TimelineContext {
   readonly self: BrokerId;
   readonly clock: Clock;
-  /** Returns the group's last leader that was announced since this process started. */
+  /**
+   * Returns the Raft group's most recently announced leader. Only announcements received since this process started
+   * are considered.
+   */
   announced(group: RaftGroupId): PreviousLeader | undefined;
   /** Returns the group's last leader according to the replicated leadership history. */
   recorded(group: RaftGroupId): PreviousLeader | undefined;
 }
 
-/** The reason why a broker is no longer considered the leader, and the time when that was detected. */
+/** The cause and detection time of a leader's failure or step-down. */
 interface Suspicion {
   readonly cause: LeadershipCause;
   /**
@@ -41,7 +44,7 @@ interface Suspicion {
   readonly lastAckMs: number | undefined;
   readonly sinceMs: number;
   /**
-   * Time for which the old leader had blocked writes when it sent TimeoutNow. Undefined if there was no leadership
+   * Time that the old leader spent blocking writes before it sent TimeoutNow. Undefined if there was no leadership
    * transfer.
    */
   readonly blockedMs: number | undefined;
@@ -52,7 +55,7 @@ interface LeaderLoss extends Suspicion {
   readonly previous: PreviousLeader;
 }
 
-/** A term led by this broker in which no client write has been acknowledged yet. */
+/** A term of this broker's leadership that has no acknowledged client write yet. */
 interface PendingFirstWrite {
   readonly term: Term;
   readonly sinceMs: number;
@@ -60,10 +63,10 @@ interface PendingFirstWrite {
 
 export class LeadershipTimeline {
   readonly #context: TimelineContext;
-  /** Peers whose link is down. */
+  /** Suspected failure of each unreachable peer, by broker ID. */
   readonly #suspicions = new Map<BrokerId, Suspicion>();
   readonly #leaderLosses = new Map<RaftGroupId, LeaderLoss>();
-  /** Terms that await their first client write, oldest first. */
+  /** Raft groups that have had no client write since this broker became their leader, oldest first. */
   readonly #pendingFirstWrites = new Map<RaftGroupId, PendingFirstWrite>();
 
   constructor(context: TimelineContext) {
@@ -83,7 +86,8 @@ export class LeadershipTimeline {
    * Records that the link to a peer went down. `lastAckMs` is the time of the peer's last heartbeat
    * acknowledgement.
    *
-   * @returns A function to call for each Raft group before its core is notified. The link may be up again by then.
+   * @returns A function that records the loss of a Raft group's leader. Call it for each group before notifying the
+   * group's Raft core, even if the link has recovered in the meantime.
    */
   linkDown(
     peer: BrokerId,
@@ -103,7 +107,9 @@ export class LeadershipTimeline {
     };
   }
 
-  /** Records a TimeoutNow request from the leader. Call it before the request is delivered to the Raft core. */
+  /**
+   * Records a TimeoutNow request from the leader. Call this method before delivering the request to the Raft core.
+   */
   timeoutNowReceived({ id, raft }: RaftGroup, { from, term, cause, blockedMs }: TimeoutNow): void {
     if (raft.term !== term || raft.role === 'leader') return;
     const sinceMs = this.#context.clock.monotonicMs();
@@ -112,8 +118,8 @@ export class LeadershipTimeline {
   }
 
   /**
-   * Records a leader's resignation. Call it before the Raft core is notified. If the leader was already suspected,
-   * the earlier timestamps are retained.
+   * Records a leader's resignation. Call this method before notifying the Raft core. If the leader was already
+   * suspected of having failed, the earlier timestamps are retained.
    */
   resigned({ id, raft }: RaftGroup, leader: BrokerId, term: Term, cause: LeadershipCause): void {
     const known = this.#leaderLosses.get(id);
@@ -126,7 +132,7 @@ export class LeadershipTimeline {
     }
   }
 
-  /** Discards the pending leader change of a Raft group that now follows another leader. */
+  /** Discards the Raft group's leader change measurements if another broker has become the leader. */
   groupAdvanced({ id, raft }: RaftGroup): void {
     if (this.#leaderLosses.size > 0 && raft.role === 'follower' && raft.leader !== undefined) {
       this.#leaderLosses.delete(id);
@@ -139,8 +145,8 @@ export class LeadershipTimeline {
   }
 
   /**
-   * Returns the cause and timings of the leader change. Call it when this broker commits its first entry as the new
-   * leader.
+   * Returns the cause and timings of the leader change. Call this method when this broker commits its first entry
+   * as the new leader.
    */
   began({ id, raft }: RaftGroup): LeadershipReport {
     const { self, clock } = this.#context;
@@ -169,8 +175,8 @@ export class LeadershipTimeline {
   }
 
   /**
-   * Records an acknowledged client write. Returns a report only for the first write of a term, and only within
-   * `FIRST_WRITE_MS_MAX`.
+   * Records an acknowledged client write. Returns a report if this is the first write of the term and
+   * `FIRST_WRITE_MS_MAX` has not elapsed.
    */
   acknowledged(group: RaftGroupId, term: number): FirstWriteReport | undefined {
     if (this.#pendingFirstWrites.size === 0) return undefined;
@@ -189,7 +195,9 @@ export class LeadershipTimeline {
     }
   }
 
-  /** Returns this broker's own resignation as the cause, if this broker was the previous leader. */
+  /**
+   * Returns this broker's resignation as the cause of the leader change, if this broker was the previous leader.
+   */
   #resignation(
     { resignation }: RaftGroup['raft'],
     previous: PreviousLeader | undefined,
@@ -200,8 +208,8 @@ export class LeadershipTimeline {
   }
 
   /**
-   * Returns the link failure of the previous leader, if any. The Raft core may have followed that leader while its
-   * link was already down.
+   * Returns the recorded failure of the link to the previous leader, if any. The link may have failed before the
+   * Raft core started following that leader.
    */
   #suspicionOf(previous: PreviousLeader | undefined): Suspicion | undefined {
     return previous && this.#suspicions.get(previous.leader);
@@ -219,7 +227,7 @@ function causeOf(
   return announced === undefined && recoveredTerm > 0 ? 'RESTARTED' : 'UNKNOWN';
 }
 
-/** Returns the most recent of the given leaders whose term is lower than `term`. */
+/** Returns the leader with the highest term below `term`. */
 function newest(
   term: number,
   ...leaders: readonly (PreviousLeader | undefined)[]

@@ -1,7 +1,6 @@
 /**
- * Streams the leadership history to watchers. A watch is only a position in the history and has no buffer of its
- * own, so a slow watcher does not block others. The watch fails if changes that it has not received are trimmed
- * from the history.
+ * Streams the leadership history to watchers. Each watch stores only its position in the history and has no buffer,
+ * so a slow watcher does not block other watchers. A watch fails if the history is trimmed past its position.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -24,7 +23,7 @@ export interface WatchSink {
 export interface WatchRequest {
   /** Topics to watch. An empty list selects all topics. */
   readonly topics: readonly string[];
-  /** Sequence number after which to start. If undefined, only new changes are sent. */
+  /** Exclusive start position, as a sequence number. If undefined, only new leader changes are sent. */
   readonly afterSequence: number | undefined;
 }
 
@@ -33,8 +32,8 @@ export interface Watch {
   /** Start position of the watch. Only changes with a higher sequence number are sent. */
   readonly position: number;
   /**
-   * Latest sequence number when the watch was created. It is lower than `position` if the watch starts ahead of
-   * this broker's history.
+   * Latest sequence number in the history when the watch was created. The value is lower than `position` if the
+   * client is ahead of this broker.
    */
   readonly lastSequence: number;
   /** Sends pending changes until the sink is full. The first call starts the watch. */
@@ -65,8 +64,8 @@ export class LeadershipWatches {
   }
 
   /**
-   * Creates a watch that starts after `afterSequence`, or after the latest change by default. A position beyond the
-   * local history is valid, because the client may have received it from a broker with newer metadata.
+   * Creates a watch that starts after `afterSequence`, or after the latest change by default. `afterSequence` may
+   * be beyond the end of the local history, because the client may have read from a broker with newer metadata.
    *
    * @throws BellwetherError HISTORY_TRIMMED, TOO_MANY_WATCHES, or the error that was passed to `end`
    */
@@ -113,7 +112,10 @@ export class LeadershipWatches {
     this.#watchers.clear();
   }
 
-  /** Resends a change that was updated after the watcher received it. The update is skipped if the sink is full. */
+  /**
+   * Sends an updated version of a leader change that the watcher has already received. Skips the update if the sink
+   * is full.
+   */
   #update({ topics, sink, position, sequence }: Watcher, change: LeadershipChange): void {
     if (change.sequence <= position || change.sequence > sequence || sink.isFull) return;
     if (topics.size === 0 || topics.has(change.topic)) sink.changed(change);
@@ -136,7 +138,7 @@ export class LeadershipWatches {
   }
 }
 
-/** Returns the part of an error message that shows how to restart the watch from the oldest available position. */
+/** Returns an error message hint that explains how to restart the watch from the oldest available position. */
 function restartHint(trimmed: number): string {
   return `restart the watch after sequence number ${String(trimmed)}: watch --after ${String(trimmed)} (after_sequence ${String(trimmed)})`;
 }

@@ -1,6 +1,6 @@
 /**
- * Maintains the leadership history: measures each leader change that this broker wins, records it in the replicated
- * history, and streams the history to watchers.
+ * Maintains the leadership history. Measures each election that this broker wins, records the leader change in the
+ * replicated history, and streams the history to watchers.
  */
 
 import type { LeadershipReport } from '../../cluster/leadership-change.js';
@@ -78,7 +78,7 @@ export class Leadership {
     if (report !== undefined) this.#recorder.wroteFirst(report);
   }
 
-  /** Records the resignation of a leader whose broker is still running. */
+  /** Records that a leader has stepped down voluntarily while its broker is still running. */
   resigned(group: RaftGroup, from: string, { term, resigned }: LeaderAnnouncement): void {
     if (resigned !== undefined) this.timeline.resigned(group, from, term, resigned);
   }

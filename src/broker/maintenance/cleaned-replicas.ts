@@ -1,7 +1,7 @@
 /**
- * Determines how far all replicas of a partition have been compacted. A tombstone may be removed only after every
- * replica has removed the records that it deletes. Otherwise a lagging replica, or a new replica that copies one,
- * would retain those records forever.
+ * Determines the log compaction progress of all replicas of a partition. A tombstone may be removed only after
+ * every replica has removed the earlier records for that key. Otherwise, a lagging replica would retain the deleted
+ * records forever and could copy them to new replicas.
  */
 
 import type { BrokerId, LogIndex } from '../../raft/types.js';
@@ -23,8 +23,8 @@ export function cleanerProgressOf({ raft, log }: RaftGroup): CleanerProgress {
 }
 
 /**
- * Returns the log index up to which all replicas are compacted. Queries every broker that any replica lists as a
- * member. A replica that is added later copies a log that is already compacted to that index.
+ * Returns the lowest compacted log index among all replicas. Queries every broker that appears in any replica's
+ * membership. A replica that is added later copies a log that is already compacted up to the returned index.
  *
  * @returns 0 if any replica does not respond.
  */

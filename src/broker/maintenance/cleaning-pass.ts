@@ -1,9 +1,10 @@
 /**
- * One log compaction pass over a partition. It retains the latest record for each key, at its original offset.
+ * One log compaction pass over a partition. The pass retains the latest record for each key and preserves its
+ * offset.
  *
  * Like Kafka's log cleaner, the pass first reads the dirty part of the log to build a map from each key to its
- * latest offset. It then rewrites the segments, oldest first, without the superseded records. It works in small
- * chunks and pauses after each one.
+ * latest offset. The pass then rewrites the segments, oldest first, without the superseded records. The work is
+ * split into small chunks with a pause after each chunk.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -29,8 +30,8 @@ import { OffsetMap } from './offset-map.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
 
 /**
- * Maximum number of keys in the offset map of one pass, which then uses 24 MiB. Must be at least the maximum number
- * of records in a batch.
+ * Maximum number of keys in the offset map of one pass. A map of this size uses 24 MiB. Must be at least the
+ * maximum number of records in a batch.
  */
 const OFFSET_MAP_KEYS_MAX = 786_432;
 /** Number of bytes that the log cleaner reads at a time. */
@@ -54,7 +55,7 @@ export interface Cleanable {
   readonly group: Pick<RaftGroup, 'log' | 'isDropped'>;
 }
 
-/** Total size and maximum timestamp of the record batches that a rewrite retains. */
+/** Total size and maximum timestamp of the record batches in a rewritten segment. */
 interface RetainedStats {
   bytes: number;
   maxTimestampMs: number;
@@ -74,7 +75,7 @@ export class CleaningPass {
   readonly #config: TopicConfig;
   readonly #tools: CleaningTools;
   readonly #keys: OffsetMap;
-  /** Log index up to which all replicas are compacted, so that no replica needs the tombstones up to it. */
+  /** Lowest compacted log index among all replicas. Only tombstones at or below this index may be removed. */
   readonly #deletedTo: LogIndex;
 
   /** @param keysMax Capacity of the offset map. Must be at least the maximum number of records in a batch. */
@@ -94,8 +95,8 @@ export class CleaningPass {
   }
 
   /**
-   * Runs the pass. It stops early if the log changes concurrently or the offset map is full, and the next pass
-   * continues from there.
+   * Runs the compaction pass. Stops early if the log changes concurrently or the offset map is full. The next pass
+   * continues where this pass stopped.
    */
   async run(plan: CleaningPlan): Promise<void> {
     const last = plan.segments.at(-1)?.last ?? plan.cleanedTo;
@@ -107,10 +108,7 @@ export class CleaningPass {
     }
   }
 
-  /**
-   * Adds the latest offset of each key after index `afterIndex` to the offset map. Returns the last log index that
-   * the map covers.
-   */
+  /** Builds the offset map from the entries after `afterIndex`. Returns the last log index included in the map. */
   async #buildOffsetMap(afterIndex: LogIndex, last: LogIndex): Promise<LogIndex> {
     let upTo = afterIndex;
     for await (const { entries, next } of this.#readChunks(asLogIndex(afterIndex + 1), last)) {
@@ -128,8 +126,8 @@ export class CleaningPass {
   }
 
   /**
-   * Rewrites the given segments as one compacted segment. Returns false if they were deleted or truncated in the
-   * meantime.
+   * Rewrites the given segments as one compacted segment. Returns false if the segments were concurrently deleted
+   * or truncated.
    */
   async #clean(old: readonly Segment[], upTo: LogIndex, nowMs: number): Promise<boolean> {
     const [first, last] = [old[0], old.at(-1)];
@@ -224,8 +222,8 @@ export class CleaningPass {
   }
 
   /**
-   * Rebuilds a batch from its retained records. A batch that was compressed is recompressed if that makes it
-   * smaller.
+   * Rebuilds a batch from its retained records. If the original batch was compressed, uses compression again unless
+   * it does not reduce the size.
    */
   async #rebuildBatch(
     batch: Uint8Array,
@@ -240,9 +238,9 @@ export class CleaningPass {
   }
 
   /**
-   * Calls `visit` for each record of a batch and returns the uncompressed records. For an unreadable batch, returns
-   * undefined without calling `visit`. Such batches can exist because the first release did not validate compressed
-   * batches.
+   * Calls `visit` for each record of a batch and returns the uncompressed records. If the batch cannot be decoded,
+   * returns undefined without calling `visit`. Invalid batches can exist because the first release did not validate
+   * compressed batches.
    */
   async #visitRecords(
     { payload }: Entry,

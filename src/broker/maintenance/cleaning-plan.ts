@@ -1,6 +1,6 @@
 /**
- * Selects the segments of a partition to compact and decides, like Kafka's log cleaner, whether the dirty ratio
- * justifies a pass. The active segment is never compacted.
+ * Selects the segments of a partition to compact. As in Kafka, compaction runs only if the dirty ratio is high
+ * enough. The active segment is never compacted.
  */
 
 import type { TopicConfig } from '../../cluster/topic-config.js';
@@ -50,9 +50,9 @@ export function cleaningPlan(
 }
 
 /**
- * Returns whether a segment's tombstones must be retained for consumers that started reading before the tombstones
- * were written. Tombstones are retained for `delete_retention_ms` after the records that they delete have been
- * removed.
+ * Returns whether a segment's tombstones must be retained. Consumers that have read a deleted record need time to
+ * reach its tombstone. Tombstones are therefore retained for `delete_retention_ms` after compaction removes the
+ * deleted records.
  */
 export function retainsTombstones(
   { cleaned }: Segment,
@@ -64,7 +64,7 @@ export function retainsTombstones(
 
 /**
  * Groups small adjacent segments so that each group can be merged into one segment. A segment with retained
- * tombstones is not merged, because it has its own tombstone expiry time.
+ * tombstones is not merged, because tombstone expiry is tracked per segment.
  *
  * @param upTo Segments that start after this log index are excluded.
  */

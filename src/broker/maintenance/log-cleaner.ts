@@ -1,7 +1,7 @@
 /**
- * The log cleaner: compacts the partitions of compacted topics, one at a time. As in Kafka, each replica compacts
- * its own log, so compaction causes no replication traffic. Replicas may differ only in records that are superseded
- * or deleted by a later record that all replicas have or will receive.
+ * The log cleaner compacts the partitions of compacted topics, one partition at a time. As in Kafka, each replica
+ * compacts its own log, so compaction causes no replication traffic. Replicas may differ only in obsolete records.
+ * A record is obsolete if a later committed record or tombstone has the same key.
  */
 
 import type { ClusterState } from '../../cluster/cluster-state.js';
@@ -18,15 +18,16 @@ import type { PartitionHost } from '../partition/partition-host.js';
 import type { Partitions } from '../partition/partitions.js';
 
 /**
- * Ratio of pause time to work time. After each chunk, the cleaner pauses for this multiple of the time that the
- * chunk took.
+ * Ratio of the log cleaner's pause time to its work time. After each chunk, the pause is the chunk's processing
+ * time multiplied by this ratio.
  */
 const CLEANER_PAUSE_RATIO = 2;
 /**
- * Maximum size of replaced segments that remain on disk until the next checkpoint. At this limit the cleaner waits.
+ * Maximum total size of old segments awaiting deletion after compaction. The next checkpoint deletes them. The
+ * cleaner pauses at this limit.
  */
 const REPLACED_SEGMENT_BYTES_MAX = 268_435_456;
-/** Interval between checks for free disk space while the cleaner is waiting for it. */
+/** Polling interval while the log cleaner waits for free disk space. */
 const CLEANER_SPACE_POLL_MS = 1_000;
 
 /** The broker components that the log cleaner depends on. */
@@ -127,7 +128,10 @@ export class LogCleaner {
     return minCleanedIndex(group, this.#context.self, this.#context.transport);
   }
 
-  /** Pauses for longer than the cleaner just worked, so that it does not monopolize the disk or the event loop. */
+  /**
+   * Pauses in proportion to the time just spent on compaction, so that the cleaner does not monopolize the disk or
+   * the event loop.
+   */
   async #throttle(): Promise<void> {
     const workedMs = this.#context.clock.monotonicMs() - this.#workedSinceMs;
     await this.#wait(workedMs * CLEANER_PAUSE_RATIO);

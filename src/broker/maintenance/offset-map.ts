@@ -8,14 +8,14 @@ import { hash } from 'node:crypto';
 
 const DIGEST_WORDS = 4;
 const WORD_BYTES = 4;
-/** Limits the load factor to 75%, because a fuller table makes linear probing slow. */
+/** Limits the load factor to 75%, because linear probing is slow at higher load factors. */
 const KEYS_PER_FREE_SLOT = 3;
 
 export class OffsetMap {
   readonly #keysMax: number;
   readonly #slots: number;
   readonly #digests: Uint32Array;
-  /** The latest offset plus one for each slot. 0 marks an empty slot. */
+  /** Each slot stores its key's latest offset + 1. The value 0 marks an empty slot. */
   readonly #ends: Float64Array;
   #count = 0;
 
@@ -49,7 +49,10 @@ export class OffsetMap {
     return (this.#ends[this.#slotOf(digestOf(key))] ?? 0) > offset + 1;
   }
 
-  /** Returns the slot that holds the digest, or the empty slot in which to insert it. */
+  /**
+   * Returns the slot that contains the digest. If the digest is not in the table, returns the empty slot to use for
+   * insertion.
+   */
   #slotOf(digest: Buffer): number {
     let slot = digest.readUInt32LE(0) & (this.#slots - 1);
     while (this.#ends[slot] !== 0 && !this.#holds(slot, digest)) slot = (slot + 1) & (this.#slots - 1);

@@ -28,12 +28,12 @@ export interface RepairsContext {
   readonly transport: Pick<PeerTransport, 'readEntries'>;
   /** Returns the local replica of a Raft group, or undefined if this broker has none. */
   replica(id: RaftGroupId): Replica | undefined;
-  /** Returns whether the broker is reachable and runs a release that supports repair requests. */
+  /** Returns whether `broker` is reachable and supports segment repair requests. */
   canRepairFrom(broker: BrokerId): boolean;
   log(message: string, fields: Readonly<Record<string, unknown>>, level: 'warn'): void;
 }
 
-/** The local log of a Raft group and the brokers from which it can be repaired. */
+/** The local log of a Raft group, and the brokers that can supply entries to repair it. */
 export interface Replica {
   readonly log: GroupLog;
   readonly voters: readonly BrokerId[];
@@ -44,7 +44,7 @@ export interface Replica {
   readonly isCompacted?: boolean;
 }
 
-/** @param found The Raft group, or its recovered state if the group has not been created yet. */
+/** @param found The running Raft group. If the group has not been created yet, the state recovered from disk. */
 export function replicaOf(
   id: RaftGroupId,
   { log, raft }: Pick<RaftGroup, 'log'> & Partial<Pick<RaftGroup, 'raft'>>,
@@ -68,8 +68,8 @@ export class Repairs {
   }
 
   /**
-   * Repairs the range in which a read detected corruption. Each Raft group runs one repair at a time. A concurrent
-   * caller waits for that repair and then retries its read.
+   * Repairs a corrupt range that a read has detected. Each Raft group runs one repair at a time. A concurrent
+   * caller waits for the running repair and then retries its read.
    *
    * @throws CorruptSegmentError the original error, if no other replica has the affected entries.
    */
@@ -91,10 +91,10 @@ export class Repairs {
   }
 
   /**
-   * Verifies a range of a segment's entries and repairs any corruption in it.
+   * Verifies a range of entries in a segment and repairs any corrupt entries.
    *
-   * @returns The start of the next range, or undefined if the end of the segment was reached or the segment no
-   * longer exists.
+   * @returns The start of the next range. Undefined if the end of the segment was reached or the segment no longer
+   * exists.
    * @throws CorruptSegmentError if no other replica has the affected entries.
    */
   async entries(
@@ -108,8 +108,8 @@ export class Repairs {
     try {
       return await repair?.entries(segment, place, fetch);
     } catch (error) {
-      // A journal file that serves as a segment also contains other groups' frames, so the corrupt entry's position
-      // may be unknown.
+      // A segment adopted from a journal file also contains frames of other Raft groups, so the corrupt entry's
+      // file position may be unknown.
       const mayMove = mayDiffer || segment.journal !== undefined;
       if (!(error instanceof CorruptSegmentError) || !mayMove) throw error;
       await this.#rewriteSegment(replica, segment, error);
@@ -118,8 +118,8 @@ export class Repairs {
   }
 
   /**
-   * Replaces a whole segment with entries from another replica. Unlike an in-place repair, this works if the
-   * entries differ in size.
+   * Replaces a whole segment with entries from another replica. Unlike an in-place repair, a rewrite allows the
+   * replacement entries to differ in size from the originals.
    */
   async #rewriteSegment(replica: Replica, segment: Segment, damage: CorruptSegmentError): Promise<void> {
     const { log } = replica;
@@ -143,8 +143,8 @@ export class Repairs {
   }
 
   /**
-   * Fetches entries from another replica. Only entries whose index and term match the local log are used, because
-   * Raft guarantees that they are the same entries.
+   * Fetches entries from another replica. Uses only entries whose index and term match the local log. Raft's Log
+   * Matching property guarantees that such entries are identical.
    */
   async #fetch({ log, voters }: Replica, from: LogIndex): Promise<readonly Entry[]> {
     const { self, transport } = this.#context;

@@ -1,10 +1,10 @@
 /**
- * Enforces retention by deleting records that exceed their topic's age or size limit. The partition leader proposes
- * a delete-records entry, so all replicas delete up to the same offset.
+ * Enforces time-based and size-based retention. The partition leader proposes a delete-records entry, so all
+ * replicas delete up to the same offset.
  *
- * One timer per broker starts a pass over all partitions at each interval, and the pass checks a bounded number of
- * partitions per event loop iteration. A check only reads memory, and a partition with nothing to delete causes no
- * network traffic.
+ * One timer per broker periodically starts a pass over all partitions. The pass checks a bounded number of
+ * partitions per event loop iteration. A check does no disk I/O, and causes no network traffic if there is nothing
+ * to delete.
  */
 
 import type { PartitionAssignment } from '../../cluster/cluster-types.js';
@@ -19,7 +19,7 @@ import type { Partitions } from '../partition/partitions.js';
 
 /** Maximum number of concurrent retention deletions per broker. */
 const RETENTION_DELETIONS_MAX = 64;
-/** Maximum number of consumer groups whose expired offsets a partition deletes in one pass. */
+/** Maximum number of consumer groups to expire per partition in one retention pass. */
 const EXPIRED_GROUPS_MAX = 1_000;
 
 /** The broker components that retention depends on. */
@@ -35,7 +35,7 @@ export class Retention {
   readonly #intervalMs: number;
   /** The partitions that the current pass has not checked yet. */
   #pass: Iterator<PartitionAssignment> | undefined;
-  /** Raft groups with a deletion that is not committed yet. */
+  /** Raft groups with an uncommitted delete-records entry. */
   readonly #deleting = new Set<RaftGroupId>();
   #cancel: (() => void) | undefined;
 
@@ -86,7 +86,7 @@ export class Retention {
   #checkPartition({ topic, group }: PartitionAssignment): void {
     const replica = this.#partitions.get(group);
     const nowMs = this.#context.clock.wallMs();
-    // Followers also record the time, because they may become the leader later.
+    // Followers also record the append time, because a follower may later become the leader.
     replica?.log.recordAppendTime(nowMs);
     const config = this.#context.state().topics.get(topic)?.config;
     if (replica?.leads !== true || config === undefined || this.#deleting.has(group)) return;
@@ -109,8 +109,8 @@ export class Retention {
   }
 
   /**
-   * Deletes the offsets of consumer groups that have not committed since `sinceMs`. Groups beyond
-   * `EXPIRED_GROUPS_MAX` are left for the next pass.
+   * Expires the offsets of consumer groups that have not committed since `sinceMs`. Expires at most
+   * `EXPIRED_GROUPS_MAX` groups per pass.
    */
   #expireOffsets(replica: PartitionHost, sinceMs: number): void {
     const expired = replica.log.consumerGroupsBefore(sinceMs, EXPIRED_GROUPS_MAX);
@@ -131,7 +131,7 @@ export class Retention {
     try {
       await replica.deleteRecords(before, LIMITS.defaultTimeoutMs);
     } catch (error) {
-      // The failure is harmless: the next pass, on this broker or on the next leader, retries the deletion.
+      // The failure is harmless, because the leader retries the deletion in its next retention pass.
       this.#context.log('failed to delete records that exceed the retention limit', {
         group,
         error: String(error),

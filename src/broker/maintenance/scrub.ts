@@ -1,6 +1,6 @@
 /**
- * Periodically reads all segments on this broker at a throttled rate, so that corruption is detected and repaired
- * before a consumer hits it and while other replicas still have the data.
+ * The scrub periodically reads all segments on this broker at a throttled rate to detect corruption. Corrupt
+ * segments can then be repaired before a consumer reads them, while other replicas still have the data.
  */
 
 import type { Segment } from '../../storage/format/segment.js';
@@ -8,11 +8,11 @@ import type { Clock } from '../base/clock.js';
 import type { Repairs, Replica } from './repairs.js';
 import { CorruptSegmentError } from '../../storage/format/corrupt-segment-error.js';
 
-/** Rate at which the scrub reads segments. */
+/** Maximum read rate of the scrub. */
 const SCRUB_BYTES_PER_SECOND = 4_194_304;
 /** Delay between broker startup and the first scrub. */
 export const SCRUB_INITIAL_DELAY_MS = 60_000;
-/** Default minimum interval between the starts of consecutive scrubs. */
+/** Default minimum interval between scrubs, measured from start to start. */
 const SCRUB_INTERVAL_MS = 86_400_000;
 
 /** The broker components that the scrub depends on. */
@@ -31,7 +31,7 @@ export class Scrub {
   #cancel: (() => void) | undefined;
   #isStopped = false;
 
-  /** @param intervalMs Minimum interval between the starts of consecutive scrubs. Defaults to one day. */
+  /** @param intervalMs Minimum interval between scrubs, measured from start to start. Defaults to one day. */
   constructor(context: ScrubContext, intervalMs: number = SCRUB_INTERVAL_MS) {
     this.#context = context;
     this.#intervalMs = intervalMs;

@@ -1,6 +1,6 @@
 /**
- * This broker's replica of the metadata group (Raft group 0). It applies cluster commands, and appends them if this
- * broker is the controller.
+ * This broker's replica of the metadata group (Raft group 0). The replica applies committed cluster commands. On
+ * the controller, it also appends new commands.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -33,7 +33,7 @@ import { append, committed, type Proposal } from '../multiraft/proposals.js';
 /** ID of the Raft group that replicates the cluster metadata. */
 export const CLUSTER_GROUP = asRaftGroupId(0);
 
-/** The topic and partition that represent the metadata group in errors. */
+/** The placeholder topic and partition used in errors about the metadata group. */
 export const CLUSTER_SUBJECT = { topic: '__cluster', partition: 0 } as const;
 
 /** Maximum time that the controller waits for a metadata change to propagate to all live brokers. */
@@ -47,8 +47,8 @@ export interface EncodedCommand {
 }
 
 /**
- * Returns whether a command must propagate to all live brokers before the response is sent. It need not if the
- * client's next request does not depend on other brokers having applied it.
+ * Returns whether all live brokers must apply a command before the response is sent. Propagation is required only
+ * if the client's next request may depend on the command.
  */
 export function requiresPropagation({ kind }: ClusterCommand): boolean {
   return kind !== 'recordLeadership' && kind !== 'takeProducerIds';
@@ -59,7 +59,7 @@ interface IndexWaiter {
   resolve(): void;
 }
 
-/** Receives the result of a command that this broker appended, after the command is applied. */
+/** Holds the result of a command that this broker appended. The result is set when the command is applied. */
 interface ResultSlot {
   bytes: Uint8Array | undefined;
 }
@@ -75,7 +75,10 @@ export class ClusterHost implements StateMachine {
   readonly #clock: Clock;
   readonly #log: ClusterLog;
   readonly #events: ClusterEvents;
-  /** Result slots by log index. A newer command replaces a command that was lost at the same index. */
+  /**
+   * Result slots by log index. If a command is truncated from the log, the next command at that index reuses the
+   * key.
+   */
   readonly #results = new Map<LogIndex, ResultSlot>();
   readonly #appliedWaiters = new Set<IndexWaiter>();
   readonly #propagationWaiters = new Set<IndexWaiter>();
@@ -155,8 +158,8 @@ export class ClusterHost implements StateMachine {
   }
 
   /**
-   * Runs after each ready loop pass. Proposes a cluster ID if the cluster has none, and completes the waits for
-   * changes that have propagated to all live voters.
+   * Runs after each ready loop pass. Proposes a cluster ID if the cluster has no ID yet. Completes pending requests
+   * whose metadata change has propagated to all live voters.
    */
   advanced(): void {
     const { raft } = this.group;
@@ -168,7 +171,7 @@ export class ClusterHost implements StateMachine {
     if (this.#propagationWaiters.size === 0) return;
     let known = raft.commitIndex;
     for (const [peer, { commitConfirmed }] of raft.progress) {
-      // Learners are ignored because they may lag far behind and clients are not directed to them.
+      // Ignore learners. A learner may lag far behind, and clients are never directed to a learner.
       const counts = raft.isAlive(peer) && raft.voters.includes(peer);
       if (counts && commitConfirmed < known) known = commitConfirmed;
     }
@@ -176,9 +179,9 @@ export class ClusterHost implements StateMachine {
   }
 
   /**
-   * Appends a command as the controller and resolves after it is applied locally. If the command requires
-   * propagation, also waits up to `PROPAGATION_TIMEOUT_MS` for all live brokers to apply it, so that the client can
-   * send its next request to any broker.
+   * Appends a command on the controller and resolves after the command is applied locally. If the command requires
+   * propagation, also waits up to `PROPAGATION_TIMEOUT_MS` for all live brokers to apply the command. The client
+   * can then send its next request to any broker.
    */
   async append(
     { payload, requiresPropagation: isAwaited }: EncodedCommand,
@@ -217,7 +220,10 @@ export class ClusterHost implements StateMachine {
     }
   }
 
-  /** Resolves with true when this broker has applied `index`, or with false after `timeoutMs`. */
+  /**
+   * Waits until this broker has applied the metadata log up to `index`. Resolves with true on success, or with
+   * false after `timeoutMs`.
+   */
   async applied(index: LogIndex, timeoutMs: number): Promise<boolean> {
     if (this.group.appliedIndex >= index) return true;
     return this.#reached(this.#appliedWaiters, index, timeoutMs);

@@ -3,9 +3,9 @@
  * src/base/feature-level.ts).
  *
  * Brokers advertise their level at the start of every inter-broker call, so each broker knows the level of all
- * connected peers. The controller activates a higher level only after all brokers have supported it for a
- * configurable delay. Until then, any broker can be rolled back to the previous release. The check runs on each
- * heartbeat tick, so it needs no timer.
+ * connected peers. When all brokers support a higher level, the controller waits for a configurable delay and then
+ * activates the level. Until activation, any broker can be rolled back to the previous release. The check runs on
+ * each heartbeat tick instead of on its own timer.
  */
 
 import type { ClusterState } from '../../cluster/cluster-state.js';
@@ -18,11 +18,11 @@ import type { PeerIdentity } from '../base/peer-port.js';
 import type { FeatureLevelOptions } from '../base/broker-options.js';
 
 /**
- * Maximum time that a broker in a new cluster waits for the initial feature level upgrade before it reports that it
- * is serving.
+ * Maximum time that a broker in a new cluster waits for the initial feature level upgrade. After this timeout, the
+ * broker starts serving anyway.
  */
 const INITIAL_LEVEL_TIMEOUT_MS = 1_000;
-/** Interval between checks for the initial feature level upgrade of a new cluster. */
+/** Polling interval while waiting for the initial feature level upgrade of a new cluster. */
 const INITIAL_LEVEL_POLL_MS = 5;
 /** Backoff before retrying a failed attempt to record the active feature level in the data directory. */
 export const FEATURE_LEVEL_RETRY_MS = 5_000;
@@ -34,7 +34,10 @@ export interface FeatureLevelsContext {
   /** Returns the voters and learners of the metadata group, including brokers that have not registered yet. */
   readonly members: () => readonly BrokerId[];
   readonly isAlive: (broker: BrokerId) => boolean;
-  /** Returns whether this broker leads the metadata group and has committed an entry in its term. */
+  /**
+   * Returns whether this broker is the active controller: the metadata group's leader, with an entry committed in
+   * the current term.
+   */
   readonly isController: () => boolean;
   readonly submit: (command: ClusterCommand) => Promise<void>;
   /** Records the active feature level in the data directory. */
@@ -56,8 +59,8 @@ export class FeatureLevels {
   readonly #options: FeatureLevelOptions;
   readonly #advertised = new Map<BrokerId, AdvertisedRelease>();
   /**
-   * Whether the cluster was bootstrapped while this process was running and no broker has advertised a lower
-   * feature level.
+   * Whether the cluster is new. True if this process took part in bootstrapping the cluster and no broker has
+   * advertised a lower feature level.
    */
   #isNewCluster = false;
   #isRaising = false;
@@ -87,15 +90,15 @@ export class FeatureLevels {
   }
 
   /**
-   * Returns whether a broker supports a feature level above the first. The first release lacks some inter-broker
-   * RPCs.
+   * Returns whether a broker supports a feature level above `FEATURE_LEVEL_FIRST`. Brokers at the first level lack
+   * some inter-broker RPCs.
    */
   isAboveFirstLevel(broker: BrokerId): boolean {
     return (this.of(broker)?.featureLevel ?? FEATURE_LEVEL_FIRST) > FEATURE_LEVEL_FIRST;
   }
 
   /**
-   * @param isNewCluster Whether this broker is one of the cluster's initial brokers and its metadata log is empty.
+   * @param isNewCluster True if this broker is one of the cluster's initial brokers and has an empty metadata log.
    */
   start(isNewCluster: boolean): void {
     this.#isNewCluster = isNewCluster;
@@ -117,8 +120,8 @@ export class FeatureLevels {
 
   /**
    * Waits until a new cluster has activated this broker's feature level, so that the first client requests do not
-   * fail with FEATURE_LEVEL_TOO_LOW. A new cluster starts at the first level and raises it on a heartbeat tick. The
-   * wait ends after `INITIAL_LEVEL_TIMEOUT_MS`, because a broker may be missing.
+   * fail with FEATURE_LEVEL_TOO_LOW. A new cluster starts at `FEATURE_LEVEL_FIRST` and upgrades on a heartbeat
+   * tick. The wait times out after `INITIAL_LEVEL_TIMEOUT_MS`, because another broker may not have started.
    */
   async settled(): Promise<void> {
     const { clock, state } = this.#context;
@@ -129,8 +132,8 @@ export class FeatureLevels {
   }
 
   /**
-   * Records the active level in the data directory and, on the controller, raises the level if an upgrade is due.
-   * Called on each heartbeat tick.
+   * Records the active feature level in the data directory. On the controller, also raises the level if an upgrade
+   * is due. Called on each heartbeat tick.
    */
   update(): void {
     const activeLevel = this.#context.state().featureLevel;
@@ -174,7 +177,7 @@ export class FeatureLevels {
       await this.#context.raiseFormat?.(level);
       this.#directoryLevel = level;
     } catch {
-      // The usual cause is a full disk. A failed disk is detected by the journal.
+      // Retry later, because the usual cause is a full disk. The journal detects disk failures separately.
       this.#retryMs = nowMs + FEATURE_LEVEL_RETRY_MS;
     }
     this.#isUpdatingDirectory = false;

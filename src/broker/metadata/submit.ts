@@ -26,11 +26,11 @@ export interface Submitter {
 }
 
 /**
- * Submits a command and waits until it is committed and also applied on this broker. Retries until the timeout if
- * an attempt was definitely not applied.
+ * Submits a command to the controller and waits until this broker has applied the committed command. Attempts that
+ * fail with outcome NOT_APPLIED are retried until the timeout.
  *
- * @throws BellwetherError NO_LEADER if there is no controller, COMMIT_TIMEOUT, or the error with which the state
- * machine rejected the command.
+ * @throws BellwetherError NO_LEADER if there is no controller, COMMIT_TIMEOUT on timeout, or the state machine's
+ * error if it rejects the command.
  */
 export async function submitCommand(
   broker: Submitter,
@@ -47,15 +47,15 @@ export async function submitCommand(
   );
 }
 
-/** A command that was committed and that the state machine accepted. */
+/** A committed command that the metadata state machine has accepted. */
 export interface AcceptedCommand {
   readonly index: LogIndex;
   readonly result: CommandResult & { readonly ok: true };
 }
 
 /**
- * Submits a command and waits until the controller has committed, applied and accepted it. Retries until the
- * timeout if an attempt was definitely not applied.
+ * Submits a command and waits until the controller has committed and successfully applied the command. Attempts
+ * that fail with outcome NOT_APPLIED are retried until the timeout.
  *
  * @throws BellwetherError the same errors as `submitCommand`.
  */

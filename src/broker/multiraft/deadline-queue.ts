@@ -1,6 +1,6 @@
 /**
- * A binary min-heap of Raft group deadlines. Groups without a deadline have no entry. If a group's deadline is
- * postponed, its entry is not updated: the group is checked once at the old deadline and then queued again.
+ * A binary min-heap of Raft group deadlines. Groups without a deadline have no entry. Postponing a deadline does
+ * not update the heap. Instead, the group is checked at the old deadline and then queued again.
  */
 
 import type { RaftGroupId } from '../../raft/types.js';
@@ -19,7 +19,7 @@ export class DeadlineQueue {
     return this.#heap[0]?.atMs ?? Infinity;
   }
 
-  /** Schedules `group` for `atMs`, unless it is already scheduled for that time or earlier. */
+  /** Schedules `group` for `atMs`. Does nothing if the group is already scheduled at or before that time. */
   schedule(group: RaftGroupId, atMs: number): void {
     if (atMs === Infinity || (this.#queuedAtMs.get(group) ?? Infinity) <= atMs) return;
     this.#queuedAtMs.set(group, atMs);

@@ -1,9 +1,9 @@
 /**
- * Tracks the in-sync replicas (ISR) of a Raft group on its leader. The ISR is reported, but commits never depend on
- * it.
+ * Tracks the in-sync replicas (ISR) of a Raft group on the leader. The ISR does not determine when an entry is
+ * committed.
  *
- * As in Kafka, a follower is in sync if it was caught up to the leader's log end within the last
- * `REPLICA_LAG_MS_MAX`. It need not be caught up at this instant, which under load it never is.
+ * As in Kafka, a follower is in sync if it caught up to the leader's log end within the last `REPLICA_LAG_MS_MAX`.
+ * The follower does not need to be caught up right now, because under load a follower is always slightly behind.
  */
 
 import type { ClusterState } from '../../cluster/cluster-state.js';
@@ -13,7 +13,8 @@ import type { RaftGroup } from './raft-group.js';
 import type { LeaderTable } from '../base/leader-table.js';
 
 /**
- * Maximum time since a follower was last caught up for it to remain in the ISR. Kafka: `replica.lag.time.max.ms`.
+ * Maximum time that a follower may lag behind the leader before it is removed from the ISR. Kafka:
+ * `replica.lag.time.max.ms`.
  */
 export const REPLICA_LAG_MS_MAX = 2_000;
 
@@ -25,8 +26,8 @@ interface EligibilityContext {
 }
 
 /**
- * Returns whether `target` can take over a Raft group that this broker leads. The target must be a reachable voter
- * with broker status ACTIVE, be in the ISR, and be nearly caught up now.
+ * Returns whether `target` is eligible for a leadership transfer from this broker. The target must be a reachable,
+ * in-sync voter with broker status ACTIVE. Its log must also be nearly caught up.
  */
 export function isEligibleLeader(
   context: EligibilityContext,
@@ -44,11 +45,16 @@ export function isEligibleLeader(
 }
 
 interface FollowerLag {
-  /** An earlier last index of the leader's log. A follower that reaches it was caught up as of `grownAtMs`. */
+  /**
+   * The leader's last log index at an earlier check. When the follower reaches this index, the follower counts as
+   * caught up as of `grownAtMs`.
+   */
   index: LogIndex;
-  /** Time when the leader's log was first seen to extend beyond `index`. Undefined if it has not grown. */
+  /**
+   * Time when the leader's log was first observed to have grown beyond `index`. Undefined if the log has not grown.
+   */
   grownAtMs: number | undefined;
-  /** Time when the follower was last known to be caught up. Undefined if it never was. */
+  /** Time when the follower was last known to be caught up. Undefined if the follower has never caught up. */
   caughtUpAtMs: number | undefined;
 }
 

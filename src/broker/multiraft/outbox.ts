@@ -1,6 +1,6 @@
 /**
- * Batches the outgoing messages of all Raft groups in one ready loop pass, so that each peer receives few network
- * messages.
+ * Batches the outgoing messages of all Raft groups by peer during a ready loop pass, to reduce the number of
+ * network messages.
  */
 
 import { unreachable } from '../../base/invariant.js';
@@ -17,7 +17,10 @@ import type { BrokerId, RaftGroupId } from '../../raft/types.js';
 import type { InGroup, LeaderAnnouncement, PeerTransport } from '../base/peer-port.js';
 import type { VoteExchange } from './vote-exchange.js';
 
-/** Maximum payload size of one inter-broker message. A single larger append is sent in a message of its own. */
+/**
+ * Maximum payload size of one inter-broker message. An append that exceeds this limit is sent alone in a separate
+ * message.
+ */
 export const PEER_MESSAGE_BYTES_MAX = 4_194_304;
 /** Maximum number of Raft groups in one inter-broker message. */
 export const PEER_MESSAGE_GROUPS_MAX = 10_000;
@@ -128,8 +131,8 @@ export class Outbox {
 }
 
 /**
- * Returns whether the message carries the last chunk of a snapshot. An empty chunk is the initial probe, which asks
- * how much of the snapshot the follower already has.
+ * Returns whether the message carries the last chunk of a snapshot. An empty chunk is never the last chunk: it is a
+ * probe that asks how many bytes the follower already has.
  */
 function isLast({ offset, chunk, totalBytes }: InstallSnapshot): boolean {
   return chunk.length > 0 && offset + chunk.length === totalBytes;

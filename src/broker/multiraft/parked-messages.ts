@@ -1,7 +1,6 @@
 /**
- * Buffers messages for Raft groups that this broker has not created yet. A leader can be elected and send messages
- * before the metadata that creates the group reaches this broker. The buffer is bounded, and Raft retransmits
- * dropped messages.
+ * Buffers messages for Raft groups that this broker has not created yet. A new group's leader may send messages
+ * before this broker receives the group's metadata. The buffer is bounded, and Raft retransmits dropped messages.
  */
 
 import type { Replication, VoteRequest } from '../../raft/messages.js';

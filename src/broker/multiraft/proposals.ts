@@ -1,6 +1,6 @@
 /**
- * Appends entries to a Raft group and waits until they are durable or committed. All write outcomes are converted
- * to results or errors here.
+ * Appends entries to a Raft group and waits until the entries are durable or committed. Converts every write
+ * outcome to a result or a client error.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -9,11 +9,14 @@ import type { Clock } from '../base/clock.js';
 import type { RaftGroup } from './raft-group.js';
 import { proposalRejected, type ErrorSubject } from '../base/errors.js';
 
-/** The Raft group and partition in which a request waits for an entry. */
+/** The target of a proposal: the Raft group and its partition. */
 export interface ProposalTarget {
   readonly group: RaftGroup;
   readonly subject: ErrorSubject;
-  /** Creates the error for a broker that is no longer the leader: NOT_LEADER with a leader hint, or NO_LEADER. */
+  /**
+   * Creates the error to return if this broker is no longer the leader. The error is NOT_LEADER with a leader hint,
+   * or NO_LEADER.
+   */
   readonly notLeaderError: () => BellwetherError;
 }
 
@@ -41,15 +44,16 @@ export function append(proposal: Proposal): Appended {
 }
 
 /**
- * Waits until the entry is committed. Resolves with the time at which it became durable on this broker, or with
- * undefined if it is not durable here yet.
+ * Waits until the entry is committed. Resolves with the time when the local fsync completed, or with undefined if
+ * the entry is not yet durable on this broker.
  *
- * The wait continues after this broker loses leadership, because the next leader usually commits the entry. If a
- * different entry is committed at the same index, the write was definitely not applied.
+ * The wait continues after this broker loses leadership, because the next leader usually commits the entry.
  *
- * @throws BellwetherError COMMIT_TIMEOUT (outcome UNKNOWN) after `timeoutMs`; LEADERSHIP_LOST (UNKNOWN) if this
- * replica is removed, or is no longer the leader at the timeout; NOT_LEADER or NO_LEADER (NOT_APPLIED) if another
- * entry was committed at the index.
+ * @throws BellwetherError COMMIT_TIMEOUT (outcome UNKNOWN) after `timeoutMs`.
+ * @throws BellwetherError LEADERSHIP_LOST (outcome UNKNOWN) if this replica is removed, or is no longer the leader
+ * when the timeout expires.
+ * @throws BellwetherError NOT_LEADER or NO_LEADER (outcome NOT_APPLIED) if a different entry was committed at the
+ * same index.
  */
 export function committed(
   clock: Clock,
@@ -72,10 +76,11 @@ export function committed(
 }
 
 /**
- * Waits until the entry is durable on this broker's disk.
+ * Waits until the entry is fsynced to this broker's disk. Errors have outcome UNKNOWN, because other replicas may
+ * have the entry.
  *
- * @throws BellwetherError COMMIT_TIMEOUT after `timeoutMs`; LEADERSHIP_LOST if a later leader's entry replaced it
- * in the local log. The outcome is UNKNOWN in both cases, because other replicas may have the entry.
+ * @throws BellwetherError COMMIT_TIMEOUT after `timeoutMs`.
+ * @throws BellwetherError LEADERSHIP_LOST if a later leader overwrote the entry in the local log.
  */
 export function durable(
   clock: Clock,
@@ -108,7 +113,7 @@ function commitTimeout({ group, subject }: ProposalTarget, timeoutMs: number): B
   );
 }
 
-/** Creates the error for an appended write whose outcome this broker can no longer determine. */
+/** Creates the LEADERSHIP_LOST error for a write that was appended but has an unknown outcome. */
 export function leadershipLost(
   { topic, partition }: ErrorSubject,
   metadata: Readonly<Record<string, string>>,

@@ -16,7 +16,7 @@ import { CorruptSegmentError } from '../../storage/format/corrupt-segment-error.
 const REPLAY_CHUNK_BYTES = 4_194_304;
 
 export interface GroupSpec {
-  /** Initial voters of the Raft group, with the preferred leader first. Empty if they are unknown. */
+  /** Initial voters of the Raft group, with the preferred leader first. Empty if the initial voters are unknown. */
   readonly voters: readonly BrokerId[];
   /** Log index that the replica must reach before it may vote. See `RaftConfig`. */
   readonly votesFrom: LogIndex;
@@ -109,7 +109,10 @@ export class RaftGroupFactory {
   }
 }
 
-/** Adapts a log for the Raft core. Reading a corrupt range returns no entries until the range has been repaired. */
+/**
+ * Wraps a log as the Raft core's `EntrySource`. Reading a corrupt range returns no entries until the range has been
+ * repaired.
+ */
 function sourceOf(log: GroupLog): EntrySource {
   return {
     entries(from, to, bytesMax) {
@@ -124,8 +127,8 @@ function sourceOf(log: GroupLog): EntrySource {
 }
 
 /**
- * Replays a recovered log into its state machine. The entries are applied later, when the Raft core reports them as
- * committed.
+ * Passes the entries of a recovered log to the state machine's `LogObserver`. The entries are applied later, when
+ * the Raft core reports them as committed.
  */
 function replay(log: GroupLog, machine: LogObserver, from: LogIndex): void {
   let next = from;

@@ -1,7 +1,7 @@
 /**
- * This broker's replica of one Raft group: the Raft core, its log, its state machine, and the requests that wait
- * for entries to become durable or committed. It has no timers of its own. The scheduler drives it, and callers
- * must call `wake` after passing input to the core.
+ * This broker's replica of one Raft group. It holds the Raft core, the log, the state machine, and the requests
+ * that are waiting for an fsync or a commit. The replica has no timers and is driven by the scheduler. Callers must
+ * call `wake` after passing input to the Raft core.
  */
 
 import { invariant } from '../../base/invariant.js';
@@ -27,45 +27,54 @@ import type { Outbox } from './outbox.js';
 
 /** The state machine of a Raft group. */
 export interface StateMachine extends LogObserver {
-  /** Applies the entries up to `index`, which are now committed. Called with increasing indexes. */
+  /** Applies the committed entries up to `index`. Each call has a higher index than the previous call. */
   committedTo(index: LogIndex): void;
-  /** Returns the highest committed index up to which a snapshot may replace the log, or 0 if there is none. */
+  /** Returns the highest committed index that a snapshot may replace, or 0 if no entries may be replaced. */
   compactable(): LogIndex;
   /**
-   * Serializes the state as of `appliedIndex`, the last applied entry. Any replica can load the result with
-   * `restored`.
+   * Serializes the state as of `appliedIndex`, the index of the last applied entry. Any replica can load the
+   * snapshot with `restored`.
    */
   snapshot(appliedIndex: LogIndex): Uint8Array;
   /** Called after the entries up to `index` have been removed from the log. */
   compactedTo(index: LogIndex): void;
   /**
-   * Returns the state to store in a checkpoint. The state covers the log up to a committed entry at or before
-   * `storedTo`, the last index that is stored in segments. If the method is absent or returns undefined, a restart
-   * replays all entries.
+   * Returns the state to store in a checkpoint. `storedTo` is the last log index stored in segments. The state must
+   * correspond to a committed index at or below `storedTo`. If this method is absent or returns undefined, a
+   * restart replays all entries.
    */
   checkpoint?(storedTo: LogIndex, segmentStarts: readonly LogIndex[]): MachineState | undefined;
   /** Target segment size. Defaults to 64 MiB. */
   readonly segmentBytes?: number;
-  /** Whether full journal files may be adopted as this group's segments without copying. Defaults to false. */
+  /**
+   * Whether completed journal files may be reused as this group's segments, which avoids copying the data. Defaults
+   * to false.
+   */
   readonly mayKeepFiles?: boolean;
-  /** Loads a state that `checkpoint` returned. Returns the log index after which replay must resume. */
+  /**
+   * Restores the state from a checkpoint. Returns the last log index included in that state. Log replay resumes at
+   * the next index.
+   */
   resumed?(state: MachineState): LogIndex;
 }
 
 /**
- * The outcome of a proposed entry: it was committed, another entry was committed at its index, or the replica was
- * removed before the outcome was known.
+ * The outcome of a proposed entry:
+ * - 'committed': the entry was committed.
+ * - 'superseded': a different entry was committed at the same index.
+ * - 'dropped': the replica was removed before the outcome was known.
  */
 export type CommitOutcome = 'committed' | 'superseded' | 'dropped';
 
 /**
- * The outcome of a linearizable read: either it may be served from the current state machine, or the replica lost
- * leadership before a quorum confirmed the read.
+ * The outcome of a linearizable read (ReadIndex). 'confirmed' means that the state machine is safe to read.
+ * 'refused' means that the replica lost leadership before a quorum confirmed the read.
  */
 export type ReadOutcome = 'confirmed' | 'refused';
 
 /**
- * The result of requesting a linearizable read: a handle that cancels the wait, or the reason for the rejection.
+ * The result of requesting a linearizable read. Contains a cancellation handle if the read was accepted, or the
+ * rejection reason otherwise.
  */
 export type ReadTicket =
   | { readonly ok: true; stop(): void }
@@ -73,7 +82,7 @@ export type ReadTicket =
 
 interface CommitWaiter {
   readonly term: Term;
-  /** Time at which the entry became durable on this replica. Undefined until then. */
+  /** Time when the entry was fsynced on this replica. Undefined if the entry is not durable yet. */
   durableMs: number | undefined;
   settle(outcome: CommitOutcome, durableMs: number | undefined): void;
 }
@@ -83,7 +92,10 @@ interface Unsent {
   readonly messages: readonly Message[];
 }
 
-/** Sequence number of the Raft core's last collected write, or undefined if there is nothing to write. */
+/**
+ * Result of `collect`: the Raft core's sequence number for the collected write. Undefined if there is nothing to
+ * write.
+ */
 type Collected = { readonly raftSequence: number } | undefined;
 
 interface Write {
@@ -95,10 +107,10 @@ export class RaftGroup {
   readonly id: RaftGroupId;
   readonly raft: Raft;
   readonly log: GroupLog;
-  /** Time of the last append to the log, not counting the no-op entry that starts a term. */
+  /** Time of the last append to the log. A new leader's no-op entry does not count. */
   writtenMs = -Infinity;
   readonly #machine: StateMachine;
-  /** Messages that must not be sent until a write is durable, in write order. */
+  /** Outgoing messages that are waiting for an fsync, in write order. */
   #unsent: Unsent[] = [];
   #writes: Write[] = [];
   #persistedSequence = 0;
@@ -110,15 +122,15 @@ export class RaftGroup {
   readonly #readWaiters = new Map<ReadId, (outcome: ReadOutcome) => void>();
 
   /**
-   * @param appliedIndex Last index that the state machine has already applied, if it was loaded from a checkpoint
-   * newer than the log's snapshot.
+   * @param appliedIndex Last index that the state machine has already applied. Pass it when the state was loaded
+   * from a checkpoint that is newer than the log's snapshot.
    */
   constructor(id: RaftGroupId, raft: Raft, log: GroupLog, machine: StateMachine, appliedIndex = 0) {
     this.id = id;
     this.raft = raft;
     this.log = log;
     this.#machine = machine;
-    // The entries that the snapshot covers were applied when the state machine loaded the snapshot.
+    // The state machine has loaded the snapshot, so all entries in the snapshot count as applied.
     this.#appliedIndex = asLogIndex(Math.max(log.snapshot?.index ?? 0, appliedIndex));
   }
 
@@ -137,7 +149,9 @@ export class RaftGroup {
     this.#wake = wake;
   }
 
-  /** Schedules the Raft group for the next ready loop pass. Call it after passing input to the Raft core. */
+  /**
+   * Schedules the Raft group for the next ready loop pass. Call this method after passing input to the Raft core.
+   */
   wake(): void {
     this.#wake();
   }
@@ -149,16 +163,20 @@ export class RaftGroup {
   }
 
   /**
-   * Registers a callback that runs when an entry is committed at `index`. That may happen long after this replica
-   * loses leadership, or never. Returns a function that cancels the wait.
+   * Registers a callback that runs when an entry is committed at `index`. The commit may happen long after this
+   * replica loses leadership, or may never happen. Returns a function that cancels the wait.
    *
-   * A local truncation does not settle the wait, because another replica that has the entry may become the leader
-   * and commit it (figure 8 in the Raft paper).
+   * Truncating the local log does not end the wait. Another replica that has the entry may still become the leader
+   * and commit the entry (figure 8 in the Raft paper).
    */
   onCommitted(index: LogIndex, term: Term, settle: CommitWaiter['settle']): () => void {
-    invariant(index > this.#appliedIndex, 'a commit waiter must wait for an index that is not applied yet', {
-      index,
-    });
+    invariant(
+      index > this.#appliedIndex,
+      'a commit callback must be registered before its index is applied',
+      {
+        index,
+      },
+    );
     return addTo(this.#commitWaiters, index, { term, durableMs: undefined, settle });
   }
 
@@ -171,8 +189,8 @@ export class RaftGroup {
   }
 
   /**
-   * Requests a linearizable read and calls `settle` in the ready loop pass that decides it. If the read is
-   * confirmed, the state machine includes every write that was acknowledged before this call.
+   * Requests a linearizable read (ReadIndex). The ready loop calls `settle` when the read is confirmed or rejected.
+   * After a confirmed read, the state machine includes every write that was acknowledged before this call.
    */
   requestRead(settle: (outcome: ReadOutcome) => void): ReadTicket {
     const asked = this.raft.requestRead();
@@ -188,8 +206,8 @@ export class RaftGroup {
   }
 
   /**
-   * Processes the Raft core's `Ready`: makes new entries readable, adds them to `writes`, and adds outgoing
-   * messages to `outbox`.
+   * Processes the Raft core's `Ready` output. Appends new entries to the in-memory log and to `writes`. Adds
+   * outgoing messages to `outbox`.
    */
   collect(nowMs: number, writes: JournalWrite[], outbox: Outbox): Collected {
     const collected = this.#collect(nowMs, writes, outbox);
@@ -226,12 +244,12 @@ export class RaftGroup {
     return this.#machine.mayKeepFiles === true;
   }
 
-  /** Returns the state machine's state for a checkpoint. */
+  /** Returns the state machine data to store in a checkpoint. */
   machineState(): MachineState | undefined {
     return this.#machine.checkpoint?.(this.log.storedLastIndex, this.log.segmentStarts);
   }
 
-  /** Records which journal write contains the last `Ready`. */
+  /** Associates the Raft core's last `Ready` output with the journal write that persists it. */
   submitted(journalSequence: number, raftSequence: number): void {
     this.#writes.push({ journalSequence, raftSequence });
   }
@@ -264,7 +282,10 @@ export class RaftGroup {
     }
   }
 
-  /** Marks the replica as removed and fails all pending waits, which would otherwise never complete (I19). */
+  /**
+   * Marks the replica as removed and fails all pending requests. Otherwise those requests would never complete
+   * (I19).
+   */
   dropped(): void {
     this.#isDropped = true;
     for (const waiters of this.#commitWaiters.values()) {
@@ -276,7 +297,10 @@ export class RaftGroup {
     this.#durableWaiters.clear();
   }
 
-  /** Installs a snapshot, either created locally or received from the leader, as the new start of the log. */
+  /**
+   * Installs a snapshot as the new start of the log. The snapshot is either created locally or received from the
+   * leader.
+   */
   #install(snapshot: Snapshot, writes: JournalWrite[]): void {
     this.log.install(snapshot);
     writes.push({ kind: 'snapshot', group: this.id, snapshot });
@@ -284,8 +308,8 @@ export class RaftGroup {
   }
 
   /**
-   * Replaces the durable entries that the state machine no longer needs with a snapshot. Returns whether the log
-   * was compacted.
+   * Takes a snapshot and discards the durable log entries that the state machine no longer needs. Returns whether
+   * any entries were discarded.
    */
   #compact(): boolean {
     const index = this.#machine.compactable();

@@ -1,6 +1,7 @@
 /**
- * The ready loop, which drives all Raft groups on a broker. Each pass processes the groups that have pending work,
- * combines their writes into one journal write, and batches their messages by peer. Idle groups cost nothing.
+ * The ready loop drives all Raft groups on a broker. Each pass processes the groups that have pending work. The
+ * pass combines their writes into one journal write (group commit) and batches their messages by peer. Idle groups
+ * are not processed.
  */
 
 import type { RaftGroupId } from '../../raft/types.js';
@@ -11,20 +12,20 @@ import type { RaftGroup } from './raft-group.js';
 import type { Outbox } from './outbox.js';
 import type { CorruptSegmentError } from '../../storage/format/corrupt-segment-error.js';
 
-/** Time without writes after which the broker is considered idle. */
+/** Idle timeout. The broker is considered idle if it writes nothing for this long. */
 const IDLE_AFTER_MS = 2_000;
-/** Minimum event loop lag for which election deadlines are extended. */
+/** Minimum event loop lag that extends election timers. Shorter lags are ignored. */
 const ELECTION_LAG_MS_MIN = 5;
-/** Maximum time by which event loop lag extends an election deadline. */
+/** Maximum extension of an election timer due to event loop lag. */
 const ELECTION_LAG_MS_MAX = 200;
 /**
- * If a ready loop pass is requested less than this long after the previous one, it is deferred until pending I/O
- * has been processed.
+ * Batching window for ready loop passes. A pass that is requested within this time of the previous pass is deferred
+ * until pending I/O has been processed.
  */
 export const PASS_BATCHING_WINDOW_MS = 0.1;
 /**
  * Maximum number of Raft groups that the ready loop processes in one event loop iteration. Larger batches would
- * delay heartbeats for so long that peers would suspect this broker.
+ * delay heartbeats and cause peers to consider this broker failed.
  */
 const GROUPS_PER_PASS_MAX = 256;
 /** Delay before each ready loop pass under heavy load, so that each pass handles a larger batch of input. */
@@ -39,7 +40,7 @@ interface Submitted {
   readonly groups: readonly RaftGroup[];
 }
 
-/** First feature level at which journal files may be adopted as segments (see src/base/feature-level.ts). */
+/** Minimum feature level for reusing journal files as segments (see src/base/feature-level.ts). */
 const ADOPTED_FILES_FEATURE_LEVEL = 2;
 
 export interface SchedulerEvents {
@@ -48,13 +49,13 @@ export interface SchedulerEvents {
    * changed.
    */
   groupAdvanced(group: RaftGroup): void;
-  /** Returns whether the broker is under heavy load, in which case each pass should batch more input. */
+  /** Returns whether the broker is under heavy load. Under heavy load, each ready loop pass batches more input. */
   isHeavy(): boolean;
   /** Returns the cluster's active feature level. */
   featureLevel(): number;
   /** Repairs a corrupt segment on behalf of the journal. See `JournalListener`. */
   repairSegment(group: RaftGroupId, corruption: CorruptSegmentError): Promise<void>;
-  /** Called when the disk fails or an invariant is violated. The ready loop has stopped at that point. */
+  /** Called when the disk fails or an invariant is violated. The ready loop stops before this call. */
   failed(error: unknown): void;
 }
 
@@ -70,7 +71,7 @@ export class Scheduler {
   /** Journal writes that are not part of any group's `Ready`, such as the deletion of a Raft group. */
   #extraWrites: JournalWrite[] = [];
   #passScheduled = false;
-  /** Time at which the last pass was scheduled. */
+  /** Time when the last ready loop pass was scheduled. */
   #scheduledMs = -Infinity;
   #stopped = false;
   #timerMs = Infinity;
@@ -104,7 +105,7 @@ export class Scheduler {
     return this.#groups;
   }
 
-  /** Submission time of the oldest write that is not yet durable, or Infinity if there is none. */
+  /** Submission time of the oldest write that is not yet durable, or Infinity if all writes are durable. */
   get oldestWriteMs(): number {
     return this.#submitted[0]?.atMs ?? Infinity;
   }
@@ -138,7 +139,7 @@ export class Scheduler {
     this.#groups.delete(group.id);
   }
 
-  /** Schedules a pass to send the messages in the outbox. */
+  /** Schedules a ready loop pass to send the messages in the outbox. */
   wakeOutbox(): void {
     this.#schedulePass();
   }
@@ -164,9 +165,9 @@ export class Scheduler {
     }
     const wasIdle = nowMs - this.#scheduledMs >= PASS_BATCHING_WINDOW_MS;
     this.#scheduledMs = nowMs;
-    // If no write is in flight and the loop was idle, run the pass right away; input that arrives during this write
-    // joins the next one. Deferring would add one event loop iteration here and another before the socket writes,
-    // which is a large part of the latency of a single record.
+    // If the loop was idle and no write is in flight, run the pass immediately. Input that arrives during this
+    // write is batched into the next write. Deferring the pass would add two event loop iterations, a large part of
+    // single-record latency.
     if (wasIdle && this.#submitted.length === 0) this.#clock.soon(pass);
     else this.#clock.defer(pass);
   }
@@ -234,8 +235,8 @@ export class Scheduler {
   }
 
   /**
-   * Handles a completed journal write and runs a pass synchronously, so that work that waited for the disk does not
-   * also wait for the event loop.
+   * Handles a completed journal write. Runs a ready loop pass synchronously, to avoid adding an event loop
+   * iteration to the write latency.
    */
   #durable(sequence: number): void {
     const nowMs = this.#clock.monotonicMs();
@@ -263,8 +264,8 @@ export class Scheduler {
     this.#cancelTimer = this.#clock.schedule(firstMs - nowMs, () => {
       this.#timerMs = Infinity;
       const lateMs = this.#clock.monotonicMs() - firstMs;
-      // Process pending input from peers first, because it may contain the response that the deadline is waiting
-      // for.
+      // Process pending input from peers before firing the timers. An unread response may make the timeout
+      // unnecessary.
       this.#clock.defer(() => {
         this.#guarded(() => {
           this.#tickDue(lateMs);
@@ -274,9 +275,9 @@ export class Scheduler {
   }
 
   /**
-   * Ticks the Raft groups whose deadline has passed. If this event loop was delayed, for example because all groups
-   * are holding elections, the peers were probably delayed too. Election deadlines are therefore extended by the
-   * same lag, which avoids hundreds of split votes.
+   * Ticks the Raft groups whose timer has expired. Election timers are extended by the local event loop lag,
+   * because the peers are probably lagging too, for example during mass elections. The extension avoids hundreds of
+   * split votes.
    */
   #tickDue(lateMs: number): void {
     const nowMs = this.#clock.monotonicMs();

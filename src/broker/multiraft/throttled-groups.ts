@@ -1,7 +1,7 @@
 /**
  * Throttles work on many Raft groups, for example at startup or when a topic with thousands of partitions is
- * created. The next groups are processed when the previous ones have elected leaders or timed out. Thousands of
- * simultaneous elections would stall all brokers for so long that most elections would be repeated and other
+ * created. More groups are processed as earlier groups elect a leader or time out. Without throttling, thousands of
+ * simultaneous elections would stall all brokers. Most elections would then time out and restart, and other
  * requests would be delayed.
  */
 
@@ -10,14 +10,15 @@ import type { Clock } from '../base/clock.js';
 import { LIMITS } from '../base/limits.js';
 import type { Workload } from '../base/workload.js';
 
-/** Maximum time for which a Raft group without a leader counts toward `unsettledMax`. */
+/** Maximum time that a leaderless Raft group counts toward the `unsettledMax` limit. */
 export const SETTLE_MS_MAX = 400;
 
 export interface ThrottleConfig {
-  /** Number of Raft groups that are processed immediately when they are added. */
+  /** Maximum number of newly added Raft groups to process immediately, without throttling. */
   readonly burstMax: number;
   /**
-   * Maximum number of processed Raft groups that are still waiting for a leader. At this limit, processing pauses.
+   * Maximum number of processed Raft groups that may be waiting for a leader election. Processing pauses at this
+   * limit.
    */
   readonly unsettledMax: number;
   /** Interval between processing rounds. */
@@ -25,8 +26,8 @@ export interface ThrottleConfig {
   /** Maximum time to spend processing Raft groups in one round. */
   readonly timeSliceMs: number;
   /**
-   * Whether the rate is low enough to leave time for other work, so that the ready loop need not switch to larger
-   * batches.
+   * Whether this throttle is for background work. The rate of background work is low, so the ready loop does not
+   * switch to larger batches.
    */
   readonly isBackground?: boolean;
 }
@@ -47,8 +48,8 @@ export class ThrottledGroups {
   readonly #throttle: ThrottleConfig;
   readonly #waiting = new Set<RaftGroupId>();
   /**
-   * Processed Raft groups that are waiting for a leader, with the time at which each stops counting toward the
-   * limit.
+   * Processed Raft groups that are waiting for a leader, mapped to a deadline. After its deadline, a group no
+   * longer counts toward `unsettledMax`.
    */
   readonly #unsettled = new Map<RaftGroupId, number>();
   #isScheduled = false;
@@ -64,7 +65,8 @@ export class ThrottledGroups {
   }
 
   /**
-   * Queues Raft groups. The first `burstMax` are processed immediately, ahead of groups that are already queued.
+   * Queues Raft groups. The first `burstMax` groups are processed immediately, ahead of groups that are already
+   * queued.
    */
   add(groups: readonly RaftGroupId[]): void {
     const { burstMax } = this.#throttle;
@@ -73,7 +75,7 @@ export class ThrottledGroups {
     this.#schedule();
   }
 
-  /** Processes a Raft group immediately if it is queued, because a request needs it. */
+  /** Processes a queued Raft group immediately, bypassing the throttle. Called when a request needs the group. */
   expedite(group: RaftGroupId): void {
     if (this.#waiting.has(group)) this.#process(group);
   }

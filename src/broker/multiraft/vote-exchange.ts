@@ -1,6 +1,6 @@
 /**
- * Collects the vote responses of many Raft groups into the response to one batched vote request. Each group
- * responds only after its vote is durable, so the responses arrive at different times.
+ * Builds the response to a batched RequestVote RPC from the votes of many Raft groups. Each group responds only
+ * after its vote is durable, so the votes arrive at different times.
  */
 
 import type { VoteReply, VoteRequest } from '../../raft/messages.js';
@@ -21,7 +21,8 @@ export class VoteExchange {
   }
 
   /**
-   * Resolves when all vote responses have arrived, or after `LIMITS.voteWaitMs` with the responses received so far.
+   * Resolves when all vote responses have arrived. After `LIMITS.voteWaitMs`, resolves with the responses received
+   * so far.
    */
   collect(requests: readonly InGroup<VoteRequest>[]): Promise<readonly InGroup<VoteReply>[]> {
     return new Promise((resolve) => {

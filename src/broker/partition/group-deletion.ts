@@ -1,6 +1,6 @@
 /**
- * A consumer group can be deleted only if it has no members. Active members would lose their committed offsets and
- * consume records again.
+ * Validates consumer group deletion. A group can be deleted only if it has no members. Otherwise, active members
+ * would lose their committed offsets and consume records again.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -9,8 +9,8 @@ import type { RaftGroupId } from '../../raft/types.js';
 import type { RequestedCommit } from './offset-commits.js';
 
 /**
- * Rejects the deletion of a consumer group that has members. Call it on the broker that appends the offset commit
- * or deletion.
+ * Rejects the deletion of a consumer group that has members. Call this function on the broker that appends the
+ * offset commit or deletion to the log.
  *
  * @throws BellwetherError INVALID_REQUEST
  */
@@ -22,7 +22,7 @@ export function checkNoMembers(
   if (!deletes || !groups.hasMembers(partition, group)) return;
   throw new BellwetherError(
     'INVALID_REQUEST',
-    `group: consumer group ${group} has active members; stop them first`,
+    `group: consumer group ${group} has active members; stop its consumers first`,
     {
       metadata: { field: 'group', value: group },
     },

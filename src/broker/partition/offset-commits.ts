@@ -1,6 +1,6 @@
 /**
- * Tracks the in-flight offset commits of a partition leader. Each commit is accepted or fenced when it is applied,
- * in log order, and the result is returned to the request that proposed it.
+ * Tracks the in-flight offset commits of a partition leader. Commits are applied in log order, and each commit is
+ * either accepted or fenced at that point. The result is returned to the waiting request.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -11,7 +11,10 @@ import type { Clock } from '../base/clock.js';
 import { append, committed, leadershipLost, type Proposal } from '../multiraft/proposals.js';
 import type { ErrorSubject } from '../base/errors.js';
 
-/** An offset commit request. The leader assigns the commit time, except that a deletion may specify its own. */
+/**
+ * An offset commit request. The leader assigns the commit timestamp. Only a request that deletes an offset may
+ * specify a timestamp.
+ */
 export type RequestedCommit = Omit<OffsetCommit, 'committedAtMs'> &
   Partial<Pick<OffsetCommit, 'committedAtMs'>>;
 
@@ -22,25 +25,29 @@ interface Slot {
 
 export class OffsetCommits {
   readonly #clock: Clock;
-  /** Result slots by log index. A newer commit replaces a commit that was lost at the same index. */
+  /**
+   * Result slots by log index. If an offset commit is truncated from the log, the next commit at that index reuses
+   * the key.
+   */
   readonly #slots = new Map<LogIndex, Slot>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Receives the result of every applied offset commit, including those that other brokers proposed. */
+  /** Receives the result of every applied offset commit, including commits proposed by other brokers. */
   readonly settled = (settlement: OffsetCommitResult): void => {
     const slot = this.#slots.get(settlement.index);
     if (slot !== undefined) slot.settlement = settlement;
   };
 
   /**
-   * Appends an offset commit and resolves with its log index after it has been applied.
+   * Appends an offset commit and waits until the commit is applied. Resolves with the commit's log index.
    *
-   * @throws BellwetherError FENCED_GENERATION (NOT_APPLIED); LEADERSHIP_LOST (UNKNOWN), which includes the case
-   * that a snapshot from another leader covered the entry, so that its result is unknown; or any error of a produce
-   * request with acks=all.
+   * @throws BellwetherError FENCED_GENERATION (outcome NOT_APPLIED), or any error of a produce request with
+   * acks=all.
+   * @throws BellwetherError LEADERSHIP_LOST (outcome UNKNOWN) if leadership is lost. One such case is a snapshot
+   * from another leader that replaces the entry before its result is known.
    */
   async commit(
     proposalOf: (kind: typeof ENTRY_KIND.COMMIT_OFFSETS, payload: Uint8Array) => Proposal,

@@ -21,7 +21,7 @@ export class OffsetPolls {
 
   /**
    * Registers `wake` to be called whenever a record may be available at `offset`. Returns a function that
-   * unregisters it.
+   * unregisters the callback.
    */
   add(offset: Offset, wake: () => void): () => void {
     const poll: Poll = { offset, wake };

@@ -1,4 +1,7 @@
-/** This broker's replica of one partition. It handles appends, reads and long polls at the high watermark. */
+/**
+ * This broker's replica of one partition. Handles appends, reads, and long polls that wait for the high watermark
+ * to advance.
+ */
 
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { PartitionAssignment } from '../../cluster/cluster-types.js';
@@ -26,20 +29,26 @@ import { confirmed, type Read } from '../multiraft/reads.js';
 import { offsetOutOfRange, sequenceRejected, tooManyConsumerGroups } from '../base/errors.js';
 
 /**
- * Maximum size of the committed offsets stored in one partition, enough for about 500,000 consumer groups. At this
- * limit, commits from new groups are rejected.
+ * Maximum total size of the committed offsets in one partition. The limit allows about 500,000 consumer groups. At
+ * this limit, commits from new groups are rejected.
  */
 export const CONSUMER_GROUP_BYTES_MAX = 33_554_432;
 
-/** When a produce request is acknowledged: immediately, after the leader's fsync, or after a quorum has fsynced. */
+/**
+ * The acks level of a produce request. 'none' responds immediately, 'leader' responds after the leader's fsync, and
+ * 'all' responds after a quorum has fsynced.
+ */
 export type Acks = 'none' | 'leader' | 'all';
 
 export interface Produced {
-  /** Offset of the batch's first record. Undefined with acks=0, which guarantees nothing. */
+  /** Offset of the batch's first record. Undefined with acks=0. */
   readonly baseOffset: Offset | undefined;
   readonly term: number;
   readonly recordCount: number;
-  /** Whether the batch was already in the log. If so, the offset and term are those of the original append. */
+  /**
+   * Whether the batch is a duplicate of a batch in the log. For a duplicate, the offset and term refer to the
+   * original batch.
+   */
   readonly isDuplicate: boolean;
   /**
    * Timestamp that the broker assigned to all records in the batch. Set only if the topic or the producer uses log
@@ -106,8 +115,8 @@ export class PartitionHost implements StateMachine {
   }
 
   /**
-   * Whether journal files may be adopted as segments. Compacted topics need dedicated segments that the log cleaner
-   * can rewrite.
+   * Whether journal files may be reused as segments. False for compacted topics, because the log cleaner needs
+   * dedicated segment files to rewrite.
    */
   get mayKeepFiles(): boolean {
     return this.#config().cleanup_policy === 0;
@@ -172,8 +181,8 @@ export class PartitionHost implements StateMachine {
 
   /**
    * Appends one validated batch. The leader writes the base offset and term into the batch in place. A duplicate
-   * batch from an idempotent producer is not appended again. It is acknowledged with the original offset, and never
-   * before the original batch.
+   * batch from an idempotent producer is not appended again. The duplicate is acknowledged with the original
+   * offset, but only after the original batch meets the acks level.
    *
    * `appended` is called when the batch has been appended to the log. `times` receives the timestamp of each write
    * phase.
@@ -242,9 +251,11 @@ export class PartitionHost implements StateMachine {
   }
 
   /**
-   * Commits or deletes a consumer group's offset. Resolves with the entry's log index after it has been applied.
+   * Commits or deletes a consumer group's offset. Resolves with the entry's log index after the entry has been
+   * applied.
    *
-   * @throws BellwetherError TOO_MANY_CONSUMER_GROUPS for a new group, or any error of `OffsetCommits.commit`.
+   * @throws BellwetherError TOO_MANY_CONSUMER_GROUPS if the group is new and the partition is at
+   * `CONSUMER_GROUP_BYTES_MAX`, or any error of `OffsetCommits.commit`.
    */
   async commitOffset(commit: RequestedCommit, timeoutMs: number): Promise<LogIndex> {
     const isNew = commit.deletes !== true && this.log.committedOffset(commit.group) === undefined;
@@ -255,8 +266,8 @@ export class PartitionHost implements StateMachine {
   }
 
   /**
-   * Returns a consumer group's committed offset. A quorum first confirms this replica's leadership, because a stale
-   * leader could return an outdated offset.
+   * Returns a consumer group's committed offset. Uses a linearizable read, because a stale leader could return an
+   * outdated offset.
    */
   async committedOffset(consumerGroup: string, timeoutMs: number): Promise<ConsumerGroupOffset | undefined> {
     await this.confirmLeadership(timeoutMs);
@@ -264,8 +275,9 @@ export class PartitionHost implements StateMachine {
   }
 
   /**
-   * Deletes all records below `before`, or all committed records. Resolves with the new log start offset after the
-   * deletion is committed. Does nothing if the log start offset is already at or above `before`.
+   * Deletes all records below offset `before`. If `before` is 'all', deletes up to the high watermark. Resolves
+   * with the new log start offset after the deletion is committed. Does nothing if the log start offset is already
+   * at or above `before`.
    *
    * @throws BellwetherError OFFSET_OUT_OF_RANGE if `before` is above the high watermark, because only committed
    * records can be deleted.
@@ -283,8 +295,8 @@ export class PartitionHost implements StateMachine {
   }
 
   /**
-   * Resolves after a quorum has confirmed that this replica is the leader. The log then contains every write that
-   * was acknowledged before this call. Throws the same errors as `confirmed` in reads.ts.
+   * Performs a ReadIndex check: resolves after a quorum has confirmed that this replica is the leader. The log then
+   * contains every write that was acknowledged before this call. Throws the same errors as `confirmed` in reads.ts.
    */
   confirmLeadership(timeoutMs: number): Promise<void> {
     const { group, assignment } = this;
@@ -305,7 +317,7 @@ export class PartitionHost implements StateMachine {
 
   /**
    * Reads up to `bytesMax` bytes of committed batches, starting at `offset`. The first batch is returned even if it
-   * is larger.
+   * exceeds `bytesMax`.
    *
    * @throws BellwetherError OFFSET_OUT_OF_RANGE if `offset` is below the log start offset or above the log end
    * offset.
@@ -323,8 +335,8 @@ export class PartitionHost implements StateMachine {
   }
 
   /**
-   * Returns the first committed record, in offset order, whose timestamp is at least `timestampMs`, or undefined if
-   * there is none.
+   * Returns the committed record with the lowest offset whose timestamp is at least `timestampMs`. Returns
+   * undefined if no record matches.
    */
   async firstAtTime(timestampMs: number, decompress: Decompress): Promise<TimedOffset | undefined> {
     const { log, appliedIndex } = this.group;
@@ -334,8 +346,8 @@ export class PartitionHost implements StateMachine {
   }
 
   /**
-   * Waits up to `waitMs` for the high watermark to advance and returns whether it did. Returns false immediately if
-   * too many polls are waiting.
+   * Waits up to `waitMs` for the high watermark to advance. Returns true if the high watermark advanced. Returns
+   * false immediately if too many long polls are waiting.
    */
   async advanced(waitMs: number): Promise<boolean> {
     const { highWatermark } = this.log;
@@ -344,9 +356,9 @@ export class PartitionHost implements StateMachine {
   }
 
   /**
-   * Registers a callback that runs when records may be available at `offset` or the replica is removed. If either
-   * is already the case, the callback runs immediately. Returns a function that cancels the wait. The caller must
-   * limit the number of waiters.
+   * Registers a callback that runs when records may be available at `offset`, or when the replica is removed. The
+   * callback runs immediately if either condition already holds. Returns a function that cancels the wait. The
+   * caller must limit the number of waiters.
    */
   onReached(offset: number, woken: () => void): () => void {
     if (this.#isDropped || offset < this.log.highWatermark) woken();
@@ -354,12 +366,13 @@ export class PartitionHost implements StateMachine {
   }
 
   /**
-   * @throws BellwetherError OFFSET_OUT_OF_RANGE if `offset` is below the log start offset or, on the leader, above
-   * the log end offset.
+   * @throws BellwetherError OFFSET_OUT_OF_RANGE if `offset` is below the log start offset. The leader also throws
+   * this error if `offset` is above the log end offset.
    */
   checkOffset(offset: number): void {
     const { logStartOffset, logEndOffset } = this.log;
-    // A follower may not have replicated records that a consumer has already read from the leader.
+    // Skip the upper bound check on a follower. A consumer that has read from the leader may be ahead of the
+    // follower.
     const end = this.leads ? logEndOffset : Infinity;
     if (offset >= logStartOffset && offset <= end) return;
     throw this.#outOfRange(offset, logEndOffset);

@@ -18,8 +18,8 @@ import type { ErrorSubject } from '../base/errors.js';
 import { CorruptSegmentError } from '../../storage/format/corrupt-segment-error.js';
 
 /**
- * Throttle for creating the replicas of new partitions. The rate is lower than for existing replicas, because new
- * partitions are less urgent and creating them must not slow down other topics.
+ * Throttle for creating the replicas of new partitions. The rate is lower than the rate for loading existing
+ * replicas. New partitions are less urgent, and creating them must not slow down other topics.
  */
 const NEW_GROUPS_THROTTLE: ThrottleConfig = {
   burstMax: 96,
@@ -49,7 +49,7 @@ export interface PartitionsContext {
   ): RaftGroup;
   /** Removes the Raft group from this broker and deletes its data. */
   dropGroup(group: RaftGroupId): void;
-  /** Runs a function and fails the broker if it throws. */
+  /** Runs a function and treats any exception as fatal to the broker. */
   readonly guarded: (act: () => void) => void;
   log(message: string, fields: Readonly<Record<string, unknown>>, level?: 'warn'): void;
 }
@@ -58,8 +58,8 @@ export class Partitions {
   readonly #context: PartitionsContext;
   readonly #hosts = new Map<RaftGroupId, PartitionHost>();
   /**
-   * Creation queue for the replicas of existing partitions, for example at startup. `#new` is the queue for new
-   * partitions.
+   * Queue of existing partitions whose replicas must be created, for example at startup. New partitions are queued
+   * in `#new`.
    */
   readonly #existing: ThrottledGroups;
   readonly #new: ThrottledGroups;
@@ -72,7 +72,8 @@ export class Partitions {
     const isSettled = (group: RaftGroupId): boolean =>
       !this.#hosts.has(group) || table.leaderOf(group) !== undefined;
     this.#existing = new ThrottledGroups({ clock, workload, processGroup: reconcile, isSettled });
-    // An initial leader needs no election, so its Raft group counts as settled immediately.
+    // A Raft group with a preassigned initial leader needs no election, so the throttle does not wait for that
+    // group.
     const isFounded = (group: RaftGroupId): boolean =>
       context.state().hasInitialLeader(group) || isSettled(group);
     this.#new = new ThrottledGroups({
@@ -84,17 +85,20 @@ export class Partitions {
     });
   }
 
-  /** Returns this broker's replica of a partition, or undefined if it has none. */
+  /** Returns this broker's replica of a partition, or undefined if this broker does not host the partition. */
   get(group: RaftGroupId): PartitionHost | undefined {
     return this.#hosts.get(group);
   }
 
-  /** Returns whether the Raft group is queued, so that its replica may soon be created on this broker. */
+  /** Returns whether the Raft group is in a replica creation queue. */
   isQueued(group: RaftGroupId): boolean {
     return this.#existing.has(group) || this.#new.has(group);
   }
 
-  /** Creates the replica of a new partition immediately, bypassing the throttle, because a request needs it. */
+  /**
+   * Creates the replica of a new partition immediately, bypassing the throttle. Called when a request needs the
+   * partition.
+   */
   expedite(group: RaftGroupId): void {
     this.#new.expedite(group);
   }
@@ -105,12 +109,12 @@ export class Partitions {
   }
 
   /**
-   * Reconciles the local replicas with the current metadata instead of replaying each change, because a broker that
-   * restarts or reconnects receives many changes together. A replica that was removed and added back in the
-   * meantime retains its data.
+   * Reconciles the local replicas with the current metadata. Changes are not replayed one by one, because a broker
+   * receives many changes together after a restart or reconnection. As a result, a replica that was removed and
+   * then added back retains its data.
    *
    * Changes are ignored until the broker is registered with its current incarnation. Earlier metadata may refer to
-   * replicas on a previous disk, whose votes and acknowledged entries are lost (B12).
+   * replicas on a previous disk. The votes and acknowledged entries on that disk are lost (B12).
    */
   metadataChanged(changes: readonly ClusterChange[]): void {
     if (!this.#isRegistered()) return;
@@ -124,9 +128,9 @@ export class Partitions {
   }
 
   /**
-   * Reconciles all local replicas with a metadata state whose individual changes this broker did not process. The
-   * state must be committed and list all partitions, because only then is it safe to delete a replica whose
-   * partition is absent (B4).
+   * Reconciles all local replicas with the full cluster metadata. Used when this broker did not process the
+   * individual metadata changes. The metadata must be committed and complete, because replicas of unlisted
+   * partitions are deleted (B4).
    */
   reconcileAll(): void {
     if (!this.#isRegistered()) return;
@@ -149,26 +153,29 @@ export class Partitions {
   }
 
   /**
-   * Creates, updates or deletes the local replica to match the assignment. A replica that is added later starts
-   * with an empty log and the group's initial membership.
+   * Creates, updates or deletes the local replica to match the assignment. A replica that is added to an existing
+   * partition starts with an empty log and the Raft group's initial membership.
    */
   #applyAssignment(assignment: PartitionAssignment): void {
     const { group } = assignment;
     const belongs = hostsOf(assignment).includes(this.#context.self);
     let host = this.#hosts.get(group);
     if (host !== undefined) host.assignment = assignment;
-    // Also load an unassigned replica that exists on disk, because its own log determines whether it can be
-    // deleted.
+    // Load a replica that exists on disk even if it is no longer assigned. The membership in the replica's log
+    // determines whether the replica can be deleted.
     else if (belongs || this.#context.unclaimed.has(group)) host = this.#create(assignment);
     if (!belongs && host !== undefined && !this.#isInNewerMembership(host)) this.#drop(group);
   }
 
-  /** Creates the local replica. If its log must be repaired first, schedules a retry and returns undefined. */
+  /**
+   * Creates the local replica. If the replica's log is corrupt and needs repair, schedules a retry and returns
+   * undefined.
+   */
   #create(assignment: PartitionAssignment): PartitionHost | undefined {
     const { group, initial: voters, membership } = assignment;
     const { clock, self, table } = this.#context;
-    // A replica that the metadata lists as a voter has its log and may vote immediately. Any other replica may have
-    // been deleted from this broker earlier, so it must catch up first.
+    // A replica that is a voter in the cluster metadata may vote immediately. Any other replica must catch up
+    // first, because this broker may have deleted an earlier copy of its log.
     const votesFrom = membership.voters.includes(self) ? asLogIndex(0) : membership.index;
     const notLeaderError = (): BellwetherError => this.#context.notLeaderError(group, assignment);
     const config = (): TopicConfig =>
@@ -207,9 +214,9 @@ export class Partitions {
   }
 
   /**
-   * Returns whether the group's log lists this replica in a membership that is newer than the cluster metadata. The
-   * replica must then be retained, because a quorum may depend on it, until a later membership is reported to the
-   * controller.
+   * Returns whether the Raft log contains a membership that includes this replica and is newer than the cluster
+   * metadata. A quorum may depend on such a replica. The replica must be retained until a later membership is
+   * reported to the controller.
    */
   #isInNewerMembership({ assignment, group }: PartitionHost): boolean {
     const { index, membership } = group.raft.newestMembership;

@@ -15,24 +15,25 @@ import type { GroupLog } from '../../storage/raft-log/group-log.js';
 import type { Decompress } from '../base/broker-options.js';
 
 /**
- * Number of bytes to read at a time in a timestamp search. This usually covers the range between two index entries
- * of a segment.
+ * Number of bytes to read at a time in a timestamp search. One read usually covers the range between two adjacent
+ * entries of the segment index.
  */
 const SEARCH_BYTES = 64 * 1024;
 
 export interface BatchRange {
-  /** Log index at which to start: the batch that contains `offset`, or an earlier batch in the same segment. */
+  /** Log index of the first batch to read. This batch contains `offset` or precedes it in the same segment. */
   readonly first: LogIndex;
   /** Highest log index that may be read. */
   readonly last: LogIndex;
   readonly offset: Offset;
-  /** Maximum payload bytes to return. The first batch is returned even if it is larger. */
+  /** Maximum payload bytes to return. The first batch is returned even if it exceeds this limit. */
   readonly bytesMax: number;
 }
 
 /**
- * Returns batches in offset order. The first batch contains `offset`, or follows it if log compaction removed that
- * offset. Returns no batches if they were truncated or deleted during the read.
+ * Returns batches in offset order, starting with the batch that contains `offset`. If log compaction removed that
+ * offset, starts with the next batch. Returns an empty list if the batches were truncated or deleted during the
+ * read.
  */
 export async function readBatches(log: GroupLog, range: BatchRange): Promise<Uint8Array[]> {
   const { first, offset } = range;
@@ -46,9 +47,12 @@ export interface TimeSearch {
 }
 
 /**
- * Finds the first undeleted record, in offset order, whose timestamp is at least `search.timestampMs`. The search
- * reads one batch if all batches are indexed in memory, and otherwise the range between two index entries of a
- * segment. It reads more only if a producer set a batch's maximum timestamp higher than that of its records.
+ * Finds the record with the lowest offset whose timestamp is at least `search.timestampMs`. Deleted records are
+ * skipped.
+ *
+ * If all batches are indexed in memory, the search reads one batch. Otherwise it reads the range between two
+ * adjacent entries of the segment index. The search reads further only if a batch header overstates the maximum
+ * timestamp of its records.
  *
  * @param last Highest log index that may be read.
  * @returns Undefined if there is no such record, or 'gone' if the batch was truncated or deleted during the search.

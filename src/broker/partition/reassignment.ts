@@ -1,7 +1,8 @@
 /**
- * Executes reassignments for the Raft groups that this broker leads. It changes each group's membership one step at
- * a time toward the target in the cluster metadata, and reports each committed membership to the controller. The
- * ready loop drives it, so there is no polling, and a group that matches its target costs one comparison per pass.
+ * Executes replica reassignments for the Raft groups that this broker leads. Changes each group's membership one
+ * step at a time toward the target in the cluster metadata. Reports each committed membership to the controller.
+ * Reassignments run in the ready loop, without polling. A group that matches its target costs one comparison per
+ * pass.
  */
 
 import type { ClusterChange } from '../../cluster/cluster-types.js';
@@ -27,7 +28,7 @@ export interface ReassignmentContext {
 
 export class Reassignment {
   readonly #context: ReassignmentContext;
-  /** Raft groups whose membership matched the target at the last check, with the term of that check. */
+  /** Raft groups whose membership matched the target at the last check, mapped to the Raft term at that check. */
   readonly #settled = new Map<RaftGroupId, Term>();
   /** Raft groups whose membership report to the controller is in flight or waiting for a retry. */
   readonly #reporting = new Set<RaftGroupId>();
@@ -36,11 +37,15 @@ export class Reassignment {
     this.#context = context;
   }
 
-  /** Marks the Raft groups that the metadata changes affect, so that they are checked in their next pass. */
+  /**
+   * Marks the Raft groups affected by metadata changes. The next ready loop pass checks the membership of these
+   * groups.
+   */
   metadataChanged(changes: readonly ClusterChange[]): void {
     for (const change of changes) {
       if (change.kind === 'assignmentChanged') this.#recheck(change.after.group);
-      // A broker that is being removed remains a voter of the metadata group until it hosts no more partitions.
+      // A broker that is being removed remains a voter in the metadata group until all its partition replicas have
+      // been reassigned.
       if (change.kind === 'assignmentChanged' || change.kind === 'topicDeleted') this.#recheck(CLUSTER_GROUP);
       // A change to a broker's status or incarnation can affect the membership of any Raft group.
       if (change.kind === 'brokerChanged' || change.kind === 'brokerGone') this.recheckAll();
@@ -62,8 +67,8 @@ export class Reassignment {
     if (!raft.leadsWithCommit || this.#settled.get(id) === raft.term) return;
     const desired = desiredMembers(this.#context.state(), id, raft.voters);
     if (desired.length === 0) return;
-    // Report before changing again. Brokers retain or delete replicas based on the reported membership, so it must
-    // never lag by two changes.
+    // Report the current membership before starting the next change. Brokers retain or delete replicas based on the
+    // reported membership, so the cluster metadata must be at most one change behind.
     if (this.#report(group) && this.#change(group, desired)) this.#settled.set(id, raft.term);
   }
 
@@ -86,8 +91,8 @@ export class Reassignment {
     if (next.kind === 'handOver' && raft.transferTarget === undefined) {
       const nowMs = clock.monotonicMs();
       const begun = raft.transferLeadership(nowMs, undefined, LIMITS.maxBlockMsDefault, 'REASSIGNED');
-      // The transfer is rejected if all remaining voters are shutting down. Waking the group then would busy-loop,
-      // so a later event retries.
+      // The transfer is rejected if all remaining voters are shutting down. Do not wake the group after a
+      // rejection, because that would busy-loop. A later event retries the transfer.
       if (begun.ok) group.wake();
     }
     if (next.kind === 'propose') {

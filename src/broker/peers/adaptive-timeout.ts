@@ -1,30 +1,36 @@
 /**
- * Computes the heartbeat timeout for a peer: a multiple of the longest recent silence from which the peer
- * recovered, clamped between two limits. The class is pure.
+ * Computes the adaptive heartbeat timeout for a peer. The timeout is a multiple of the peer's longest recent
+ * heartbeat gap, clamped between a minimum and a maximum. The class performs no I/O and reads no clock.
  *
- * A normally responsive peer is therefore suspected quickly, while a busy peer is not suspected for delays that its
- * load routinely causes. The estimate is a decaying peak, because stalls (garbage collection, a large batch, OS
- * scheduling) are rare and long. An estimate based on mean and deviation, as in TCP's retransmission timer
- * (Jacobson 1988) and Dynatune (arXiv 2507.15154), would forget one stall before the next. Using a clamped multiple
- * of the observed delay follows TigerBeetle's fault_detector.zig.
+ * The failure of a normally responsive peer is detected quickly, while the routine delays of a busy peer are
+ * tolerated. The estimate is a decaying peak, because stalls (garbage collection, a large batch, OS scheduling) are
+ * rare and long. An estimate based on mean and deviation, as in TCP's retransmission timer (Jacobson 1988) and
+ * Dynatune (arXiv 2507.15154), would decay too far between stalls. TigerBeetle's fault_detector.zig also uses a
+ * clamped multiple of the observed delay.
  */
 
 import { LIMITS } from '../base/limits.js';
 
 /**
- * Lower bound of the adaptive heartbeat timeout. On a lightly loaded cluster, the latest acknowledged heartbeat is
- * at most one interval old, and this bound tolerates two lost heartbeats.
+ * Minimum adaptive heartbeat timeout. On a lightly loaded cluster, the latest acknowledged heartbeat is at most one
+ * interval old, so this timeout tolerates two lost heartbeats.
  */
 export const HEARTBEAT_TIMEOUT_MS_MIN = 150;
-/** Heartbeat timeout for a peer that has no observed history yet. */
+/** Initial heartbeat timeout, used until the peer's heartbeat gaps have been measured. */
 const HEARTBEAT_TIMEOUT_MS_INITIAL = 300;
-/** The heartbeat timeout is at least this multiple of the longest recent silence that did not cause suspicion. */
+/**
+ * Multiplier for the longest recent heartbeat gap that did not time out. The heartbeat timeout is at least the gap
+ * times this factor.
+ */
 export const HEARTBEAT_TIMEOUT_FACTOR = 2.5;
-/** Half-life of the longest observed silence. */
+/** Half-life for the exponential decay of the longest observed heartbeat gap. */
 export const SILENCE_HALF_LIFE_MS = 5_000;
-/** The heartbeat timeout is at least this multiple of the longest recent silence that caused a false suspicion. */
+/**
+ * Multiplier for the longest recent heartbeat gap that caused a false failure detection. The heartbeat timeout is
+ * at least the gap times this factor.
+ */
 export const FALSE_ALARM_FACTOR = 1.25;
-/** Half-life of the longest silence that caused a false suspicion. */
+/** Half-life for the exponential decay of the longest heartbeat gap that caused a false failure detection. */
 export const FALSE_ALARM_HALF_LIFE_MS = 2_500;
 
 export class AdaptiveTimeout {
@@ -39,24 +45,25 @@ export class AdaptiveTimeout {
     return Math.min(LIMITS.heartbeatTimeoutMsMax, Math.max(HEARTBEAT_TIMEOUT_MS_MIN, wantedMs));
   }
 
-  /** Decays the observed peaks by the elapsed time. Called on each heartbeat tick. */
+  /** Applies exponential decay to the longest observed heartbeat gaps. Called on each heartbeat tick. */
   beat(intervalMs: number): void {
     this.#peakMs *= 2 ** (-intervalMs / SILENCE_HALF_LIFE_MS);
     this.#falseAlarmMs *= 2 ** (-intervalMs / FALSE_ALARM_HALF_LIFE_MS);
   }
 
   /**
-   * Records a silence from which the peer recovered without being suspected. An ongoing silence is not recorded,
-   * because the peer may have failed.
+   * Records a heartbeat gap that ended before the timeout. An ongoing gap is not recorded, because the peer may
+   * have failed.
    */
   recordSilence(silentMs: number): void {
     this.#peakMs = Math.max(silentMs, this.#peakMs);
   }
 
   /**
-   * Records that a suspected peer has recovered. If the silence was within the maximum timeout, the peer was only
-   * slow, and the timeout rises so that a similar delay does not cause another election. The increase is small and
-   * decays quickly, so that one brief pause does not slow down the detection of later failures.
+   * Records that a peer has recovered after a heartbeat timeout. If the heartbeat gap was shorter than the maximum
+   * timeout, the failure detection was a false positive. The timeout then increases, so that a similar delay does
+   * not cause another election. The increase is small and decays quickly, so later failures are still detected
+   * promptly.
    */
   recordFalseAlarm(silentMs: number): void {
     if (silentMs <= LIMITS.heartbeatTimeoutMsMax) this.#falseAlarmMs = Math.max(silentMs, this.#falseAlarmMs);

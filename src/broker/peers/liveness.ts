@@ -1,11 +1,10 @@
 /**
- * Failure detection. Each pair of brokers exchanges one series of heartbeats on behalf of all their Raft groups.
+ * Failure detection. Heartbeats are exchanged per pair of brokers instead of per Raft group.
  *
- * A link is up while both streams to the peer are open and the peer has acknowledged a heartbeat that was sent
- * within its timeout. The timeout is measured from the send time, so a link that works in only one direction is
- * down on both sides. A stream failure that the transport has confirmed takes the link down immediately. An
- * unresponsive peer is detected by the timeout (adaptive-timeout.ts), after subtracting this process's own event
- * loop lag.
+ * A link is up if the heartbeat and replication streams are open and the peer has acknowledged a recent heartbeat.
+ * The heartbeat timeout is measured from the send time, so both brokers detect an asymmetric network partition. A
+ * stream failure that the transport has confirmed marks the link down immediately. The heartbeat timeout
+ * (adaptive-timeout.ts) detects an unresponsive peer. Local event loop lag does not count toward the timeout.
  */
 
 import type { BrokerId } from '../../raft/types.js';
@@ -24,14 +23,14 @@ export const HEARTBEAT_INTERVAL_MS = 50;
  */
 export const IDLE_HEARTBEAT_INTERVAL_MS = 100;
 /**
- * Maximum time to wait for the acknowledgements of an on-demand heartbeat probe. It is longer than the time needed
- * to detect that a process has exited.
+ * Maximum time to wait for peers to acknowledge an on-demand heartbeat probe. The timeout is long enough to detect
+ * that a peer process has exited.
  */
 const PROBE_TIMEOUT_MS = 100;
 /**
- * Heartbeat timeout during and shortly after heavy load, such as creating thousands of Raft groups or electing
- * their leaders. Peers are then under the same load, so a shorter silence does not indicate a failure. A broken
- * connection still takes the link down immediately.
+ * Heartbeat timeout during and shortly after heavy load, such as mass partition creation or mass elections. Peers
+ * are under the same load, so long heartbeat gaps are expected. A broken connection still marks the link down
+ * immediately.
  */
 const HEAVY_LOAD_HEARTBEAT_TIMEOUT_MS = 2_000;
 
@@ -58,7 +57,7 @@ export interface LivenessEvents {
 
 type LivenessMetrics = Pick<BrokerMetrics, 'peerLosses' | 'peerRoundTrips'>;
 
-/** Sequence numbers of the last heartbeat sent to a peer and the last heartbeat that the peer acknowledged. */
+/** Heartbeat sequence numbers for one peer: the last sent and the last acknowledged. */
 export interface Heartbeats {
   readonly sent: number;
   readonly confirmed: number;
@@ -68,20 +67,23 @@ interface Link {
   dataOpen: boolean;
   heartbeatOpen: boolean;
   /**
-   * End of the grace period while the heartbeat stream is reconnecting, during which no acknowledgements can
-   * arrive.
+   * End time of the grace period for reconnecting the heartbeat stream. No acknowledgements can arrive while the
+   * stream is reconnecting.
    */
   reconnectingUntilMs: number;
   up: boolean;
-  /** Time at which the link last came up. */
+  /** Time when the link last came up. */
   upSinceMs: number;
-  /** Send time of the latest acknowledged heartbeat when the link last went down. */
+  /**
+   * Start of the heartbeat gap that last caused the link to go down. This is the send time of the last heartbeat
+   * acknowledged before the gap.
+   */
   silentSinceMs: number;
   readonly timeout: AdaptiveTimeout;
   readonly roundTrips: Histogram;
   /**
-   * Sequence number of the last heartbeat sent. It is never reset, so a late acknowledgement from an earlier stream
-   * cannot match a heartbeat on the current stream.
+   * Sequence number of the last heartbeat sent. The counter is never reset, so a late acknowledgement from an
+   * earlier stream cannot match a heartbeat on the current stream.
    */
   sequence: number;
   /** Sequence number of the latest acknowledged heartbeat. */
@@ -90,15 +92,18 @@ interface Link {
   readonly sentAtMs: Map<number, number>;
   /** Send time of the latest acknowledged heartbeat. */
   confirmedAtMs: number;
-  /** Arrival time of the latest acknowledgement on any stream. Undefined before the first one. */
+  /**
+   * Arrival time of the latest heartbeat acknowledgement on any stream. Undefined until the first acknowledgement
+   * arrives.
+   */
   lastAckMs: number | undefined;
-  /** Age of the latest acknowledged heartbeat at the last heartbeat tick. */
+  /** Age of the latest acknowledged heartbeat, measured at the most recent heartbeat tick. */
   ageMs: number;
 }
 
 /** An on-demand round of heartbeats, sent outside the regular interval. */
 interface Probe {
-  /** Peers that have not responded yet, with the sequence number that each must acknowledge. */
+  /** Peers that have not responded to the probe yet, mapped to the expected heartbeat sequence number. */
   readonly awaited: Map<BrokerId, number>;
   end(): void;
 }
@@ -171,7 +176,10 @@ export class Liveness {
     return this.#links.get(peer)?.up ?? false;
   }
 
-  /** Returns the time of the peer's last heartbeat acknowledgement, or undefined if there has been none. */
+  /**
+   * Returns the time of the peer's last heartbeat acknowledgement, or undefined if the peer has never acknowledged
+   * a heartbeat.
+   */
   lastConfirmedMs(peer: BrokerId): number | undefined {
     return this.#links.get(peer)?.lastAckMs;
   }
@@ -183,7 +191,7 @@ export class Liveness {
   }
 
   /**
-   * Sends a heartbeat to each peer that is up. Resolves when each has acknowledged it or gone down, or after
+   * Sends a heartbeat to each live peer. Resolves when every peer has responded or gone down, or after
    * `PROBE_TIMEOUT_MS`. Calls in the same event loop iteration share one round of heartbeats.
    */
   probe(): Promise<void> {
@@ -218,7 +226,9 @@ export class Liveness {
     }
   }
 
-  /** Returns whether both streams to the peer are open, regardless of whether the peer acknowledges heartbeats. */
+  /**
+   * Returns whether the heartbeat and replication streams to the peer are open. The peer may still be unresponsive.
+   */
   isConnectedTo(peer: BrokerId): boolean {
     const link = this.#links.get(peer);
     return link !== undefined && link.dataOpen && link.heartbeatOpen;
@@ -234,8 +244,8 @@ export class Liveness {
   }
 
   /**
-   * Suspends the heartbeat timeout for a grace period while the stream reconnects, because waiting for a handshake
-   * does not mean that the peer is unresponsive.
+   * Suspends the heartbeat timeout for a grace period while the heartbeat stream reconnects. A healthy peer cannot
+   * acknowledge heartbeats during the handshake.
    */
   heartbeatStreamReconnecting(peer: BrokerId): void {
     const link = this.#links.get(peer);
@@ -244,7 +254,8 @@ export class Liveness {
 
   /**
    * Handles the opening or closing of the heartbeat stream. Heartbeats sent on an earlier stream will never be
-   * acknowledged. A reconnection while the link is still up counts as a response from the peer.
+   * acknowledged. If the stream reconnects while the link is still up, the reconnection counts as a heartbeat
+   * acknowledgement.
    */
   heartbeatStream(peer: BrokerId, open: boolean): void {
     const link = this.#links.get(peer);
@@ -270,15 +281,15 @@ export class Liveness {
     link.lastAckMs = this.#clock.monotonicMs();
     link.roundTrips.observe(link.lastAckMs - sentAtMs);
     this.#updateProbes(peer, sequence);
-    // An acknowledgement can only bring a link up. Timeouts are evaluated on the heartbeat tick, which accounts for
-    // local event loop lag.
+    // An acknowledgement can mark a link up, but never down. Timeouts are evaluated on the heartbeat tick, where
+    // local event loop lag is known.
     if (!link.up) this.#updateLinkState(peer, link, 'HEARTBEAT_MISSED');
   }
 
   /**
-   * Passes the silence that just ended to the adaptive timeout. The silence is measured from the last tick, which
-   * excludes local event loop lag. A peer that was stalled acknowledges its backlog in a burst, so heartbeats sent
-   * before the link came back up are ignored as part of the same silence.
+   * Records the heartbeat gap that just ended in the adaptive timeout. The gap is measured at the last heartbeat
+   * tick, to exclude local event loop lag. After a stall, a peer acknowledges many old heartbeats in a burst.
+   * Heartbeats sent before the link recovered are ignored, so that the gap is counted only once.
    */
   #recordSilence(link: Link): void {
     if (!link.up || link.confirmedAtMs < link.upSinceMs) return;
@@ -287,8 +298,8 @@ export class Liveness {
   }
 
   /**
-   * Schedules the next heartbeat tick. Each tick reschedules before it runs, so that a `stop` call during the tick
-   * cancels the next one.
+   * Schedules the next heartbeat tick. Each tick schedules its successor before doing any work, so that a `stop`
+   * call during the tick cancels the successor.
    */
   #arm(): void {
     const intervalMs = this.#events.isIdle() ? IDLE_HEARTBEAT_INTERVAL_MS : HEARTBEAT_INTERVAL_MS;
@@ -305,8 +316,8 @@ export class Liveness {
     this.#lastBeatMs = nowMs;
     this.#events.beat(lagMs);
     for (const [peer, link] of this.#links) {
-      // Do not count a stall of this process against the peer, because its acknowledgements could not be read
-      // during the stall.
+      // Exclude local event loop stalls from the heartbeat timeout. This process cannot read the peer's
+      // acknowledgements during a stall.
       if (lagMs > intervalMs) {
         link.confirmedAtMs = Math.min(nowMs, link.confirmedAtMs + lagMs);
         link.silentSinceMs += lagMs;

@@ -1,4 +1,4 @@
-/** Sends the outbox's request-response RPCs (vote requests and TimeoutNow) to peers and handles the responses. */
+/** Sends RequestVote and TimeoutNow RPCs from the outbox to peers, and handles the responses. */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Message, TimeoutNow, VoteRequest } from '../../raft/messages.js';
@@ -14,7 +14,7 @@ export interface PeerCallsContext {
   groupOf(id: RaftGroupId): RaftGroup | undefined;
   /** Notifies a Raft group that a vote request will get no response. */
   unanswered(group: RaftGroupId, request: VoteRequest): void;
-  /** Called when a peer declines a leadership transfer because its disk space is low. */
+  /** Called when a peer declines a leadership transfer due to low disk space. */
   declined(by: BrokerId): void;
   log(message: string, fields: Readonly<Record<string, unknown>>): void;
 }
@@ -54,7 +54,8 @@ export class PeerCalls {
       if (reason === 'SHUTTING_DOWN') {
         this.#transfersRejected(to, orders, true);
       } else if (reason === 'DISK_FULL') {
-        // The peer declined only the transfers that require disk space, and accepted the others.
+        // The peer declined only the leadership transfers that require free disk space. It accepted the other
+        // transfers in the batch.
         this.#context.declined(to);
         this.#transfersRejected(to, orders.filter(requiresDiskSpace), false);
       } else {
@@ -65,8 +66,8 @@ export class PeerCalls {
   }
 
   /**
-   * Aborts leadership transfers to a peer that is shutting down or low on disk space, so that the leaders do not
-   * wait for a timeout.
+   * Aborts leadership transfers to a peer that is shutting down or low on disk space. Otherwise each transfer would
+   * have to time out.
    */
   #transfersRejected(by: BrokerId, orders: readonly InGroup<TimeoutNow>[], isLeaving: boolean): void {
     for (const { group, message } of orders) {
@@ -78,8 +79,8 @@ export class PeerCalls {
   }
 
   /**
-   * Runs an RPC in the background. A failure is only logged, because stream closures and timeouts detect the same
-   * problem.
+   * Runs an RPC in the background. Errors are only logged, because the failure detector and Raft timeouts handle
+   * unreachable peers.
    */
   #background(exchange: Promise<unknown>): void {
     exchange.catch((error: unknown) => {

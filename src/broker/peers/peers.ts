@@ -1,14 +1,13 @@
 /**
- * Manages the current set of peers: the brokers that this broker connects to and accepts connections from.
+ * Manages this broker's peers. The broker connects to its peers and accepts connections from them.
  *
- * The cluster metadata defines the set. Until the metadata is available, the set consists of the initial brokers
- * or, for a broker that joins an existing cluster, the configured peer addresses. If this broker's metadata is
- * stale, it trusts a peer with newer metadata until it has caught up to that peer's index.
+ * The cluster metadata defines the set of peers. Until the metadata is available, the peers are the cluster's
+ * initial brokers. A broker that joins an existing cluster uses its configured peer addresses instead. A peer with
+ * newer metadata is accepted provisionally, until this broker has caught up to that peer's metadata index.
  *
- * A broker that restarts at a new address advertises it when it connects. That address is used before it is in the
- * metadata, because the quorum needed to register it may depend on that broker. A second process is therefore
- * rejected while the original broker still responds at its old address, because a copy of its data directory could
- * vote twice.
+ * A broker that restarts at a new address advertises the address when it connects. The new address is used before
+ * it is registered, because registration may need that broker for a quorum. A second process with the same broker
+ * ID is rejected while the original process still responds. Otherwise, a copied data directory could vote twice.
  */
 
 import type { ClusterState } from '../../cluster/cluster-state.js';
@@ -26,21 +25,27 @@ import type {
   PeerRejectionReason,
 } from '../base/peer-port.js';
 
-/** Maximum number of peers that are tracked only because their metadata is newer than this broker's. */
+/**
+ * Maximum number of provisional peers. An unregistered peer is accepted provisionally if its metadata is newer than
+ * this broker's metadata.
+ */
 const UNREGISTERED_MAX = 64;
 
 export interface PeersView {
   readonly self: BrokerId;
   /** Initial voters of the metadata group. Empty for a broker that joins an existing cluster. */
   readonly bootstrap: readonly BrokerId[];
-  /** Returns the initial brokers that have not been removed, whether or not they have registered. */
+  /**
+   * Returns the cluster's initial brokers, excluding removed brokers. The result includes brokers that have not
+   * registered yet.
+   */
   readonly initialBrokers: () => readonly BrokerId[];
   /** Peer addresses from this broker's startup configuration. */
   readonly addressBook: ReadonlyMap<BrokerId, string>;
   readonly state: () => ClusterState;
   /** Returns the last metadata log index that has been applied to `state`. */
   readonly metadataIndex: () => number;
-  /** Returns the error to throw if this broker's metadata may be stale, or undefined if it is current. */
+  /** Returns an error if this broker's metadata may be stale, or undefined if the metadata is current. */
   readonly staleMetadataError: () => BellwetherError | undefined;
   /** Runs a function in a later event loop iteration. */
   readonly defer: (run: () => void) => void;
@@ -53,7 +58,7 @@ export interface PeersView {
 }
 
 interface Peer {
-  /** The peer's last registered incarnation, or an empty string if it has none. */
+  /** The peer's last registered incarnation, or an empty string if no incarnation is registered. */
   readonly registered: string;
   readonly addresses: readonly string[];
 }
@@ -63,7 +68,10 @@ interface Problem {
   readonly text: string;
 }
 
-/** The identity that an admitted peer last advertised. The peer may have open streams to this broker. */
+/**
+ * The identity that a peer advertised when this broker last accepted its connection. The peer may have open streams
+ * to this broker.
+ */
 interface AdmittedPeer {
   readonly incarnation: string;
   readonly featureLevel: number;
@@ -72,7 +80,7 @@ interface AdmittedPeer {
   readonly outside: ExternalAddresses | undefined;
 }
 
-/** A process that claims a broker's ID while the link to that broker's previous address is still up. */
+/** A second process that uses a broker's ID while the original process still appears to be alive. */
 interface DuplicateProcess {
   readonly address: string;
   /** Sequence number of the last heartbeat sent to the original process before the duplicate connected. */
@@ -82,7 +90,7 @@ interface DuplicateProcess {
 export class Peers {
   readonly #view: PeersView;
   readonly #peers = new Map<BrokerId, Peer>();
-  /** Metadata index of each peer whose metadata is newer than this broker's. */
+  /** Metadata index of each peer that has newer metadata than this broker. */
   readonly #unregistered = new Map<BrokerId, number>();
   readonly #admitted = new Map<BrokerId, AdmittedPeer>();
   readonly #duplicates = new Map<BrokerId, DuplicateProcess>();
@@ -101,16 +109,16 @@ export class Peers {
   }
 
   /**
-   * Returns a peer's advertised address (HOST:PORT) for Kafka clients, or an empty string if it is unknown or the
-   * peer has no Kafka listener.
+   * Returns a peer's advertised address (HOST:PORT) for Kafka clients. Returns an empty string if the address is
+   * unknown or the peer has no Kafka listener.
    */
   kafkaAddress(peer: BrokerId): string {
     return this.#admitted.get(peer)?.kafkaAddress ?? '';
   }
 
   /**
-   * Returns a peer's advertised addresses for clients outside the brokers' network, or undefined if they are
-   * unknown.
+   * Returns a peer's advertised addresses for clients outside the brokers' network. Returns undefined if the
+   * addresses are unknown.
    */
   outside(peer: BrokerId): ExternalAddresses | undefined {
     return this.#admitted.get(peer)?.outside;
@@ -150,8 +158,8 @@ export class Peers {
   /**
    * Validates and records the identity of a connecting peer.
    *
-   * @throws BellwetherError CLUSTER_MISMATCH if the peer is rejected; NO_LEADER or CONNECTION_FAILED if this broker
-   * cannot decide yet.
+   * @throws BellwetherError CLUSTER_MISMATCH if the peer is rejected.
+   * @throws BellwetherError NO_LEADER or CONNECTION_FAILED if this broker cannot validate the peer yet.
    */
   admit(peer: PeerIdentity): void {
     const { broker, clusterId, incarnation, peerAddress: address } = peer;
@@ -207,9 +215,9 @@ export class Peers {
   }
 
   /**
-   * Detects two processes that use the same broker ID. A replacement process may connect before the exit of the
-   * original is detected, so it first gets a retriable error. It is rejected as a duplicate only if the original
-   * acknowledges a later heartbeat.
+   * Detects two processes that use the same broker ID. A restarted broker may connect before the exit of its old
+   * process is detected, so the new process first receives a retriable error. The new process is rejected as a
+   * duplicate only if the old process acknowledges a later heartbeat.
    */
   #checkDuplicate({ broker, peerAddress: address }: PeerIdentity): Problem | undefined {
     const known = this.#admitted.get(broker);
@@ -229,7 +237,8 @@ export class Peers {
   }
 
   /**
-   * Returns whether the peer has newer metadata than this broker, which may include changes to the set of brokers.
+   * Returns whether the peer has newer metadata than this broker. Newer metadata may include added or removed
+   * brokers.
    */
   #isNewer(peer: PeerIdentity): boolean {
     return peer.metadataIndex > this.#view.metadataIndex();
@@ -242,8 +251,8 @@ export class Peers {
   }
 
   /**
-   * Returns the brokers that are accepted without being registered. A joining broker stops relying on its
-   * configured peers once it is registered itself, because its metadata then includes all earlier brokers.
+   * Returns the brokers that are accepted as peers without a registration. A joining broker accepts its configured
+   * peers only until its own registration is applied. At that point, its metadata includes all existing brokers.
    */
   #assumed(): readonly BrokerId[] {
     const { bootstrap, initialBrokers, addressBook, self, state } = this.#view;
@@ -262,11 +271,11 @@ export class Peers {
     const assumed = this.#assumed().filter((id) => !this.#wasRemoved(id));
     const wanted = new Set([...registered.keys(), ...assumed, ...this.#unregistered.keys()]);
     wanted.delete(self);
-    // Disconnect peers that connected before the feature level rose above theirs. They are rejected when they
-    // reconnect.
+    // Disconnect peers that do not support the active feature level. These peers connected before the level was
+    // raised, and are rejected when they reconnect.
     for (const [id, { featureLevel }] of this.#admitted)
       if (featureLevel < state().featureLevel) this.#drop(id);
-    // Include admitted peers that have inbound streams but that this broker never connected to.
+    // Include peers that have only inbound streams to this broker.
     for (const id of new Set([...this.#peers.keys(), ...this.#admitted.keys()])) {
       if (!wanted.has(id)) this.#drop(id);
     }
@@ -293,10 +302,7 @@ export class Peers {
     this.#view.disconnect(id);
   }
 
-  /**
-   * Returns a peer's candidate addresses in order: the registered address, the configured address and the address
-   * that the peer advertised.
-   */
+  /** Returns the addresses to try for a peer, in this order: registered, configured, advertised. */
   #addresses(id: BrokerId): readonly string[] {
     const { state, addressBook } = this.#view;
     const candidates = [
@@ -308,7 +314,9 @@ export class Peers {
   }
 }
 
-/** Returns whether the open streams may belong to a different incarnation than the registered one (I21). */
+/**
+ * Returns whether a peer's open streams may belong to an incarnation other than its registered incarnation (I21).
+ */
 function isOtherIncarnation(admitted: string | undefined, before: string, registered: string): boolean {
   if (registered === '') return before !== '';
   return admitted === undefined ? before !== '' && before !== registered : admitted !== registered;
@@ -328,7 +336,7 @@ export interface PeersParts {
   readonly staleMetadataError: PeersView['staleMetadataError'];
 }
 
-/** Creates a broker's peer set and connects it to the transport and to failure detection. */
+/** Creates a broker's peer set and wires it to the transport and the failure detector. */
 export function peersOf({ options, clock, transport, liveness, cluster, ...broker }: PeersParts): Peers {
   return new Peers({
     self: options.id,

@@ -1,6 +1,6 @@
 /**
- * Parsers for command-line values. Each throws `InvalidArgumentError`, which Commander reports with the flag's
- * name.
+ * Parsers for command-line values. Each parser throws `InvalidArgumentError` for an invalid value. Commander prints
+ * the error with the flag's name.
  */
 import { InvalidArgumentError } from 'commander';
 import { TOPIC_CONFIG_NAMES } from '../../client/index.js';
@@ -62,7 +62,8 @@ export function addresses(text: string): readonly string[] {
 }
 
 /**
- * Parses one `NAME=VALUE` record header and appends it to the earlier ones. A name without `=` gets a null value.
+ * Parses one `NAME=VALUE` record header and appends it to the previously parsed headers. A name without `=` gets a
+ * null value.
  */
 export function headers(text: string, before: readonly OutgoingHeader[] = []): readonly OutgoingHeader[] {
   const at = text.indexOf('=');
@@ -96,7 +97,10 @@ export function brokerNames(text: string): readonly string[] {
   return names;
 }
 
-/** Parses one `NAME=VALUE` topic config and merges it into the earlier ones. The last value for a name wins. */
+/**
+ * Parses one `NAME=VALUE` topic config and merges it into the previously parsed configs. The last value for a name
+ * wins.
+ */
 export function configEntries(text: string, before: TopicConfig | undefined): TopicConfig {
   const [, key, value] = /^([^=]+)=([^=]+)$/.exec(text) ?? [];
   if (key === undefined || value === undefined) {
@@ -114,7 +118,7 @@ function configValue(name: TopicConfigName, text: string): number {
   throw new InvalidArgumentError(`The value of ${name} must be ${allowed}.`);
 }
 
-/** Parses one topic config name and appends it to the earlier ones. */
+/** Parses one topic config name and appends it to the previously parsed names. */
 export function configNames(
   text: string,
   before: readonly TopicConfigName[] = [],
@@ -140,7 +144,7 @@ export function nonEmpty(text: string): string {
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000 };
 
 /**
- * Returns a parser that converts a duration such as `500ms`, `3s` or `2m` to milliseconds. Both bounds are
+ * Returns a parser that converts a duration such as `500ms`, `3s` or `2m` to milliseconds. `minMs` and `maxMs` are
  * inclusive.
  */
 export function durationMs(minMs: number, maxMs: number): (text: string) => number {

@@ -13,7 +13,7 @@ import type { Format, Report } from './output.js';
 const TIMEOUT_DEFAULT_MS = 10_000;
 const TIMEOUT_MAX_MS = 3_600_000;
 
-/** Time in milliseconds that a request is retried before the command prints a notice on stderr. */
+/** Delay in milliseconds before the command prints a "still retrying" notice on stderr. */
 const RETRY_NOTICE_MS = 1_000;
 
 /** The common client flags, as parsed by Commander. */
@@ -39,7 +39,7 @@ export interface Context {
   readonly print: (report: Report) => Promise<void>;
 }
 
-/** Adds the common client flags, which are accepted before or after the command name. */
+/** Adds the common client flags. The flags can appear before or after the command name. */
 export function withClientFlags(command: Command): Command {
   return command
     .option(
@@ -63,7 +63,7 @@ export function withClientFlags(command: Command): Command {
     .addOption(new Option('--output <format>', 'output format (default table)').choices(FORMATS));
 }
 
-/** Runs `work` with a client configured from the flags of `command`, and closes the client even if `work` fails. */
+/** Runs `work` with a client that is configured from the command's flags. Always closes the client afterwards. */
 export async function withClient(
   io: CliIo,
   command: Command,
@@ -85,8 +85,8 @@ export async function withClient(
 }
 
 /**
- * Returns a retry listener that prints one notice when a request has been retried for `RETRY_NOTICE_MS`, so that
- * the command does not appear to hang.
+ * Returns a retry listener that prints one notice after `RETRY_NOTICE_MS` of retries. The notice shows the user
+ * that the command is not hung.
  */
 function retryNotice(err: CliOutput): RetryListener {
   let hasReported = false;
@@ -124,7 +124,8 @@ export function formatOf(command: Command): Format {
 }
 
 /**
- * Returns the TLS options from the flags, falling back to the environment. The result is empty if no file is set.
+ * Returns the TLS options from the flags, falling back to environment variables. The result is empty if no TLS file
+ * is configured.
  */
 function tlsOptions({ env }: CliIo, command: Command): Pick<ConnectOptions, 'tls'> {
   const { tlsCa, tlsCert, tlsKey } = mergedFlags(command);

@@ -1,4 +1,4 @@
-/** Thrown by `health` if at least one broker is not serving, so that the command exits with code 1. */
+/** Thrown by `bellwether health` if at least one broker is not serving. The command exits with code 1. */
 
 export class UnhealthyError extends Error {
   constructor(brokers: readonly string[], all: number) {
@@ -14,11 +14,14 @@ export class UnhealthyError extends Error {
 /** Thrown by a command that has already reported its failure. Sets exit code 1 without printing another message. */
 export class AlreadyReportedError extends Error {}
 
-/** Thrown by `verify` if it found anomalies or could not read a log back, so that the command exits with code 1. */
+/**
+ * Thrown by `bellwether verify` if it found anomalies or could not read a log to the end. The command exits with
+ * code 1.
+ */
 export class AnomalyError extends Error {
   constructor(anomalies: number, unreadable: readonly string[]) {
     const broken = anomalies === 0 ? [] : [`${anomalies} anomalies`];
-    const unread = unreadable.length === 0 ? [] : [`could not be read to the end: ${unreadable.join(', ')}`];
+    const unread = unreadable.length === 0 ? [] : [`failed to read to the end of ${unreadable.join(', ')}`];
     super([...broken, ...unread].join('; '));
     this.name = 'AnomalyError';
   }

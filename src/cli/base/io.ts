@@ -4,7 +4,7 @@
 export interface CliOutput {
   /** Whether the stream is a terminal. */
   readonly isTty: boolean;
-  /** Terminal width in characters. Undefined if the stream is not a terminal or its width is unknown. */
+  /** Terminal width in characters. Undefined if the stream is not a terminal or the width is unknown. */
   readonly columns?: number | undefined;
   /**
    * Writes to the stream and resolves when the data has been flushed.
@@ -50,7 +50,7 @@ export function processIo(): CliIo {
 }
 
 function outputOf(stream: NodeJS.WriteStream): CliOutput {
-  stream.on('error', () => undefined); // Errors are reported through each write's callback.
+  stream.on('error', () => undefined); // Write errors are reported through the callback of each `write` call.
   return {
     isTty: stream.isTTY,
     get columns() {

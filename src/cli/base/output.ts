@@ -1,4 +1,4 @@
-/** Prints command results to stdout as a table or as JSON, and errors to stderr. */
+/** Prints command results to stdout as a table or as JSON. Prints errors to stderr. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { AnomalyError, AlreadyReportedError, UnhealthyError } from './command-errors.js';
 import type { CliOutput } from './io.js';
@@ -14,13 +14,16 @@ export type Cell = string | number | boolean | readonly string[] | undefined;
 
 /** One table in a command's output. */
 export interface Section {
-  /** Row type, such as "broker". Prefixes each tab-separated line if the report has several sections. */
+  /**
+   * Section name, such as "broker". If the report has several sections, each line of tab-separated output starts
+   * with this name.
+   */
   readonly name: string;
   readonly head: readonly string[];
   readonly rows: readonly (readonly Cell[])[];
 }
 
-/** A command's result, as both a JSON document and tables. */
+/** A command's result in two representations: a JSON document and a list of tables. */
 export interface Report {
   /** The document for `--output json`. Keys are in snake case, like the fields in the .proto files. */
   readonly document: unknown;
@@ -38,8 +41,9 @@ const NULL_IN_TABLE = '-';
 const ESCAPES: Readonly<Record<string, string>> = { '\\': '\\\\', '\t': '\\t', '\n': '\\n', '\r': '\\r' };
 
 /**
- * Prints `report` as one JSON document, as tables on a terminal, or as tab-separated lines without a header in a
- * pipe. If the report has several sections, each tab-separated line starts with its section's name.
+ * Prints `report`. The JSON format prints one document. The table format prints tables when stdout is a terminal,
+ * and otherwise prints tab-separated lines without a header. If the report has several sections, each tab-separated
+ * line starts with the section name.
  */
 export async function print(out: CliOutput, format: Format, report: Report): Promise<void> {
   const { document, sections, prose } = report;

@@ -1,4 +1,4 @@
-/** Determines how the CLI was invoked, so that the commands it suggests can be pasted into the same shell. */
+/** Determines how the CLI was invoked, so that users can paste suggested commands into the same shell. */
 import { isAbsolute, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -7,7 +7,7 @@ const LAUNCHER = fileURLToPath(new URL('../../../../bin/bellwether', import.meta
 /**
  * Returns the command that runs this CLI, such as `npx bellwether` or `node bin/bellwether`.
  *
- * @param called - The script that Node was started with: the launcher, or a symlink to it that npm created.
+ * @param called - Path of the script passed to Node. This is the launcher script or npm's symlink to it.
  */
 export function programName(
   called = process.argv[1] ?? LAUNCHER,

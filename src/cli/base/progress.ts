@@ -37,7 +37,7 @@ export class UnfinishedError extends Error {
 
 export function withWaitFlags(command: Command): Command {
   return command
-    .option('--no-wait', 'return as soon as the change is accepted and let it complete in the background')
+    .option('--no-wait', 'do not wait for the operation to complete; it continues in the background')
     .option(
       '--timeout <s>',
       `seconds to wait for completion: 1 to ${TIMEOUT_MAX_S} (default ${TIMEOUT_DEFAULT_S})`,
@@ -46,8 +46,8 @@ export function withWaitFlags(command: Command): Command {
 }
 
 /**
- * Polls until the operation completes, and prints the progress text whenever it changes. On a terminal, each text
- * overwrites the previous one.
+ * Polls until the operation completes, and prints the progress text whenever the text changes. When stderr is a
+ * terminal, the text is updated in place.
  *
  * @param statusCommand - The command to suggest for checking progress after a timeout.
  * @throws UnfinishedError if `--timeout` expires.

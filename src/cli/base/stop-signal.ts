@@ -3,8 +3,8 @@
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
- * Installs handlers for `signals`. `received` resolves on the first signal, and later signals are ignored until
- * `dispose` is called.
+ * Installs handlers for `signals`. The returned `received` promise resolves on the first signal. Later signals are
+ * ignored until `dispose` is called.
  */
 export function stopSignal(signals: readonly NodeJS.Signals[] = SIGNALS): {
   readonly received: Promise<NodeJS.Signals>;

@@ -4,12 +4,12 @@ import Table from 'cli-table3';
 /** Width to assume if the terminal does not report one. */
 export const COLUMNS_DEFAULT = 80;
 
-/** Characters that each column needs in addition to its content: one border and two spaces of padding. */
+/** Width overhead of each column, in characters: one border and two spaces of padding. */
 const CELL_OVERHEAD = 3;
 
 /**
- * Renders a table with borders. If the table is too wide, long cells are wrapped. If it still does not fit, each
- * row is printed as a block of name and value lines.
+ * Renders a table with borders. If the table is too wide, long cells are wrapped. If the table still does not fit,
+ * each row is printed vertically, with one line per column.
  */
 export function renderTable(
   head: readonly string[],
@@ -23,7 +23,10 @@ export function renderTable(
   return `${table.toString()}\n`;
 }
 
-/** Returns column widths that fit the table into `columns` characters, or undefined if that would split a word. */
+/**
+ * Returns column widths that fit the table into `columns` characters. Returns undefined if the table cannot fit
+ * without splitting a word.
+ */
 function widthsWithin(rows: readonly (readonly string[])[], columns: number): number[] | undefined {
   const [head = []] = rows;
   const widest = (of: (cell: string) => readonly string[]) =>
@@ -47,8 +50,8 @@ function widthsWithin(rows: readonly (readonly string[])[], columns: number): nu
 }
 
 /**
- * Splits a cell at the allowed line breaks: after a space, comma, slash or underscore, and after the T in a
- * timestamp.
+ * Splits a cell's text into pieces for line wrapping. A line may break after a space, comma, slash or underscore,
+ * or after the T in a timestamp.
  */
 function words(cell: string): string[] {
   return cell.split(/(?<=[ ,/_\n]|\dT)/).map((word) => word.trimEnd());

@@ -1,6 +1,6 @@
 /**
- * Normalizes text input to UTF-8. Strips a byte-order mark and converts UTF-16, which PowerShell writes. Input
- * without a byte-order mark, including binary data, passes through unchanged.
+ * Normalizes text input to UTF-8. Strips the byte-order mark and converts UTF-16 input, such as PowerShell output.
+ * Input without a byte-order mark, including binary data, passes through unchanged.
  */
 import { createReadStream, openSync } from 'node:fs';
 import type { Command } from 'commander';
@@ -82,8 +82,8 @@ function decoderOf(encoding: 'utf-16le' | 'utf-16be'): (chunk: Uint8Array) => Ui
 }
 
 /**
- * Rejects input in which every second byte is 0, as in Latin text encoded as UTF-16. Splitting such input at
- * newline bytes would corrupt every record.
+ * Rejects input that looks like UTF-16 Latin text, where every second byte is 0. Splitting such input at newline
+ * bytes would corrupt every record.
  */
 function checkNoUtf16(first: Uint8Array): void {
   const bytes = first.subarray(0, Math.min(DETECT_BYTES_MAX, first.length - (first.length % 2)));

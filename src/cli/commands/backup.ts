@@ -23,7 +23,7 @@ export function addBackupCommands(program: Command, io: CliIo): void {
       }),
     );
   withClientFlags(program.command('import'))
-    .description('Restore an export. Its topics must not exist in the target cluster.')
+    .description('Restore data from an export. The exported topics must not exist in the target cluster.')
     .argument('[file]', 'export file to read (default: stdin)', nonEmpty)
     .action((file: string | undefined, _flags: unknown, command: Command) => {
       const source = file === undefined ? io : fileSource(file, command);
@@ -36,7 +36,8 @@ export function addBackupCommands(program: Command, io: CliIo): void {
           if (!(error instanceof BellwetherError) || Object.values(counts).every((count) => count === 0)) {
             throw error;
           }
-          // Omit the error's outcome: it describes only the last request, and earlier requests were applied.
+          // Do not print the error's outcome. The outcome describes only the last request, and earlier requests
+          // were applied.
           warn(`${error.reason}: ${error.message}`);
           warn(
             `the import is incomplete (${summary(counts)} so far): delete the imported topics before you retry`,

@@ -27,7 +27,7 @@ export function addBridgeCommand(program: Command, io: CliIo): void {
     .option('--brokers <host:port,...>', 'connect to this running cluster instead of starting one', addresses)
     .option(
       '--follow-network',
-      "exchange heartbeats between nodes through the harness, and disconnect brokers when it drops their nodes' heartbeats",
+      "apply the test harness's network partitions to the inter-broker links (detected with heartbeats sent through the harness)",
     )
     .action(async (flags: Flags, command: Command) => {
       const { runBridge } = await import('../../bridge/bridge.js');

@@ -15,7 +15,7 @@ const STATUS_COMMAND = 'broker list';
 export function addBrokerCommand(program: Command, io: CliIo): void {
   const broker = program
     .command('broker')
-    .description('List, add, remove and replace brokers, or check whether one can be stopped.');
+    .description('List, add, remove and replace brokers, or check whether a broker can be stopped safely.');
   withClientFlags(broker.command('list'))
     .description('List all brokers and their status.')
     .action((_flags: unknown, command: Command) => withClient(io, command, printBrokers));
@@ -120,8 +120,8 @@ async function replaceBroker(context: Context, id: string, flags: WaitFlags): Pr
   if (flags.wait) {
     await untilDone(io.stderr, flags, STATUS_COMMAND, async (): Promise<PollResult> => {
       const [broker, reassignments] = [await findBroker(context, id), await client.admin.listReassignments()];
-      // The responding broker's metadata may be stale. A new incarnation also proves that the replacement is
-      // complete.
+      // Also treat a new incarnation as a completed replacement, because the responding broker's metadata may be
+      // stale.
       const done = broker?.status === 'JOINING' || (broker?.incarnation ?? incarnation) !== incarnation;
       const members = reassignments.filter(({ voters, learners }) => [...voters, ...learners].includes(id));
       status = broker?.status ?? status;

@@ -12,7 +12,7 @@ import { addresses, integer } from '../base/arguments.js';
 import type { CliIo } from '../base/io.js';
 import { print } from '../base/output.js';
 
-/** The user for whom `certs init` issues a client certificate. */
+/** Name of the user that receives a client certificate from `certs init`. */
 const FIRST_USER = 'admin';
 const DAYS_MAX = 36_500;
 
@@ -26,7 +26,7 @@ export function addCertsCommand(program: Command, io: CliIo): void {
   certs
     .command('check <dir> [address...]')
     .description(
-      "Validate the certificate in a broker's --tls-dir, and test whether the brokers at the given --peer-listen addresses accept it.",
+      "Validate the certificate in a broker's --tls-dir. Also test that the brokers at the given --peer-listen addresses accept the certificate.",
     )
     .action(async (dir: string, given: readonly string[]) => {
       const { checkCertificate } = await import('../../server/certificate-check.js');
@@ -43,7 +43,7 @@ export function addCertsCommand(program: Command, io: CliIo): void {
       await initAuthority(dir);
       await addUser(dir, FIRST_USER);
       await printLine(
-        `Created a CA in ${dir}. Its ca.key signs all certificates: do not store it on a broker host.`,
+        `Created a CA in ${dir}. The private key ca.key signs all certificates. Do not store it on a broker host.`,
       );
     });
   withDays(certs.command('broker <dir> <id>'))
