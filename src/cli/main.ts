@@ -33,7 +33,7 @@ import { packageVersion } from '../base/version.js';
 /** Exit codes of the CLI. */
 export const EXIT_CODE = { done: 0, failed: 1, usage: 2 } as const;
 
-/** All commands, in the order in which the help lists them. */
+/** All commands, in help output order. */
 const COMMANDS: readonly ((program: Command, io: CliIo) => void)[] = [
   addUpCommand,
   addServeCommand,
@@ -63,8 +63,8 @@ const COMMANDS: readonly ((program: Command, io: CliIo) => void)[] = [
 ];
 
 /**
- * Creates the root command. Subcommands must be added with `program.command()` so that they inherit its output
- * streams and throw instead of calling `process.exit`.
+ * Creates the root command. Add subcommands with `program.command()` so that they inherit the root command's
+ * settings. They then use the same output streams, and throw instead of calling `process.exit`.
  */
 function createProgram(io: CliIo = processIo()): Command {
   const program = new Command('bellwether')
@@ -90,7 +90,8 @@ export async function main(args: readonly string[], io: CliIo = processIo()): Pr
     await createProgram(io).parseAsync([...args], { from: 'user' });
     return EXIT_CODE.done;
   } catch (error) {
-    // Commander has already printed its message. It also throws after --help, with exit code 0.
+    // Commander has already printed its message. Commander also throws an error with exit code 0 after it prints
+    // --help.
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT_CODE.done : EXIT_CODE.usage;
     if (error instanceof OutputClosedError) return EXIT_CODE.done;
     await printError(io.stderr, error).catch(ignore);
@@ -98,7 +99,7 @@ export async function main(args: readonly string[], io: CliIo = processIo()): Pr
   }
 }
 
-/** Ignores a failed write to stdout or stderr, because there is no other stream to report it on. */
+/** Ignores a write error on stdout or stderr, because the error cannot be reported anywhere else. */
 function ignore(): void {
   return undefined;
 }

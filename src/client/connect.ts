@@ -20,8 +20,9 @@ import { watchLeadership } from './calls/watch-leadership.js';
 import { useNativeCrc32c } from '../wire/native-crc32c.js';
 
 /**
- * Creates a client for the cluster that `options.brokers` belong to. Connections are opened lazily by the first
- * call that needs them, so an unreachable address is reported by that call, as CONNECTION_FAILED after its timeout.
+ * Creates a client for a cluster, using `options.brokers` as the bootstrap brokers. Connections are opened lazily,
+ * so this function does not detect unreachable brokers. Instead, the first call that needs a connection fails with
+ * CONNECTION_FAILED after its timeout.
  *
  * @throws BellwetherError INVALID_REQUEST if `brokers` is empty, an address is not HOST:PORT, or an option is
  * unknown.

@@ -1,8 +1,8 @@
-/** Maps broker IDs, which are strings, to the numeric node IDs that Kafka clients require. */
+/** Maps string broker IDs to the numeric node IDs that Kafka clients require. */
 
 import type { BrokerId } from '../raft/types.js';
 
-/** Matches the trailing digits of a broker ID that can serve as its node ID. */
+/** Matches the trailing digits of a broker ID, if the digits can be used as a Kafka node ID. */
 const ENDING_DIGITS = /[1-9]\d{0,5}$/;
 
 export class BrokerNumbers {
@@ -19,8 +19,8 @@ export class BrokerNumbers {
   }
 
   /**
-   * Assigns a node ID. Uses the trailing number of the broker ID if it is free (n2 gets 2), and otherwise the next
-   * unused number.
+   * Assigns a Kafka node ID to a broker. Uses the trailing number of the broker ID if that number is free (n2 gets
+   * 2). Otherwise uses the next unused number.
    */
   add(id: BrokerId): void {
     if (this.#of.has(id)) return;

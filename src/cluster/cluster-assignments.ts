@@ -1,6 +1,6 @@
 /**
- * Applies the metadata commands for topics and replica assignments: topic creation and deletion, partition
- * reassignment, and membership reports from partition leaders.
+ * Applies the metadata commands for topics and replica assignments. The commands create and delete topics, reassign
+ * partitions, and record the Raft membership that partition leaders report.
  */
 
 import { invariant } from '../base/invariant.js';
@@ -31,8 +31,8 @@ export function createTopic(tables: ClusterTables, command: CreateTopic): Comman
 }
 
 /**
- * Adds partitions to a topic. Rejects the command if the partition count changed after the new replicas were
- * placed.
+ * Adds partitions to a topic. Rejects the command if the partition count has changed since the replica assignment
+ * was computed.
  */
 export function addPartitions(tables: ClusterTables, command: AddPartitions): CommandOutcome {
   const { topic: name, before, assignments } = command;
@@ -130,7 +130,7 @@ export function cancelReassignment(tables: ClusterTables, topic: string, partiti
 }
 
 /**
- * Records a membership that a partition's Raft group has committed. Ignores stale reports and reports for deleted
+ * Records the committed membership of a partition's Raft group. Ignores stale reports and reports for deleted
  * groups.
  */
 export function membershipChanged(tables: ClusterTables, command: MembershipChanged): CommandOutcome {
@@ -140,7 +140,7 @@ export function membershipChanged(tables: ClusterTables, command: MembershipChan
   return updateAssignment(tables, { ...known, membership: { index, voters, learners } });
 }
 
-/** Records a membership that the metadata group has committed. */
+/** Records the committed membership of the metadata Raft group. */
 export function clusterMembershipCommitted(
   tables: ClusterTables,
   index: LogIndex,
@@ -153,8 +153,8 @@ export function clusterMembershipCommitted(
 }
 
 /**
- * Stores an assignment whose target or membership changed. Completes the reassignment if the membership matches the
- * target.
+ * Stores a partition assignment after its target replicas or Raft membership changed. Completes the reassignment if
+ * the membership matches the target replicas.
  */
 function updateAssignment(tables: ClusterTables, assignment: PartitionAssignment): CommandOutcome {
   const { target } = assignment;
@@ -165,8 +165,8 @@ function updateAssignment(tables: ClusterTables, assignment: PartitionAssignment
 }
 
 /**
- * Returns whether a broker can be a reassignment target. A joining or replacing broker qualifies only if it is
- * already a replica.
+ * Returns whether a broker can be a reassignment target. A broker with status JOINING or REPLACING qualifies only
+ * if it is already a replica of the partition.
  */
 function canHostReplica(tables: ClusterTables, { replicas }: PartitionAssignment, id: BrokerId): boolean {
   const status = tables.brokers.get(id)?.status;

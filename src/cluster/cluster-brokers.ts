@@ -1,9 +1,9 @@
 /**
  * Applies the metadata commands that register, add, remove and replace brokers.
  *
- * A broker's identity is tied to its data directory (its incarnation). A broker that restarts with a new disk has
- * lost its votes and acknowledged entries (B5, B34), so it can rejoin only after every Raft group has removed the
- * old incarnation.
+ * A broker's identity is tied to its data directory. Each data directory is one incarnation of the broker. A broker
+ * that restarts with a new disk has lost its votes and acknowledged entries (B5, B34). It can therefore rejoin only
+ * after every Raft group has removed the old incarnation.
  */
 
 import { quorumSize } from '../raft/quorum.js';
@@ -42,7 +42,7 @@ export function registerBroker(tables: ClusterTables, command: RegisterBroker): 
 }
 
 /**
- * Returns whether the metadata group has a committed membership that excludes the broker. Such a broker was never
+ * Returns whether the committed membership of the metadata group excludes the broker. An excluded broker was never
  * added or has been removed.
  */
 function isNonMember(
@@ -52,7 +52,10 @@ function isNonMember(
   return index > 0 && !voters.includes(id) && !learners.includes(id);
 }
 
-/** Records an initial broker, which registers without being added, as a voter of the metadata group. */
+/**
+ * Records an initial broker as a voter of the metadata group. Initial brokers bootstrap the cluster, so they
+ * register without a `broker add` command.
+ */
 function addInitialVoter(tables: ClusterTables, id: BrokerId): ClusterChange[] {
   const { clusterMembership } = tables;
   if (clusterMembership.index > 0) return [];
@@ -64,9 +67,9 @@ function addInitialVoter(tables: ClusterTables, id: BrokerId): ClusterChange[] {
 function mismatchText({ id, status }: BrokerRegistration): string {
   const text = `broker ${id} is registered with a different data directory`;
   if (status === 'REPLACING') {
-    return `${text}, which is still being removed from its Raft groups; restart the broker after "bellwether broker list" shows it as JOINING`;
+    return `${text}; the old directory is still being removed from its Raft groups; restart the broker after "bellwether broker list" shows it as JOINING`;
   }
-  return `${text}; start it with the original directory or, if that disk is lost, run "bellwether broker replace ${id}" and start it with an empty directory`;
+  return `${text}; start the broker with its original directory; if that disk is lost, run "bellwether broker replace ${id}" and start the broker with an empty directory`;
 }
 
 export function addBroker(tables: ClusterTables, { id, peerAddress }: AddBroker): CommandOutcome {
@@ -148,7 +151,7 @@ export function replaceBroker(tables: ClusterTables, id: BrokerId): CommandOutco
   if (blocked !== undefined) {
     return rejected(
       'BROKER_CHANGE_REFUSED',
-      `cannot replace broker ${id}: without it, ${blocked} has no quorum to commit the membership change; restore the data directory of ${id}`,
+      `cannot replace broker ${id}: ${blocked} has no quorum without ${id} and cannot commit the membership change; restore the data directory of ${id}`,
       { broker: id, group: blocked },
     );
   }
@@ -157,8 +160,8 @@ export function replaceBroker(tables: ClusterTables, id: BrokerId): CommandOutco
 }
 
 /**
- * Returns the name of a Raft group that has no quorum without `lost` and the other brokers that lack a disk, or
- * undefined if there is none.
+ * Finds a Raft group that would have no quorum without the broker `lost`, and returns the group's name. Brokers
+ * with status JOINING or REPLACING do not count toward a quorum. Returns undefined if no such group exists.
  */
 function groupWithoutQuorum(tables: ClusterTables, lost: BrokerId): string | undefined {
   const isLeft = (id: BrokerId): boolean =>

@@ -17,7 +17,7 @@ import { historyFromJson, historyToJson, type LeadershipHistoryJson } from './le
 import { isTopicOverrides, type TopicOverrides } from './topic-config.js';
 import { isGrant, isTokenRecord, type User } from './users.js';
 
-/** Version of the JSON format. Increment it when the layout changes. */
+/** Version of the JSON format. Increment the version when the layout changes. */
 export const CLUSTER_JSON_VERSION = 1;
 
 /** JSON representation of the cluster metadata. Arrays preserve the insertion order of `ClusterTables`. */
@@ -27,7 +27,7 @@ export interface ClusterStateJson {
   /** Omitted at feature level 1, to match the format of the first release. */
   readonly featureLevel?: number;
   readonly nextGroup: number;
-  /** Omitted until the feature level enables initial leaders. */
+  /** Omitted until the cluster's feature level supports preassigned initial leaders. */
   readonly firstFoundedGroup?: number;
   readonly nextProducerId: number;
   readonly clusterMembership: ReportedMembership;
@@ -48,7 +48,10 @@ interface TopicJson {
   readonly partitions: readonly PartitionJson[];
 }
 
-/** JSON representation of a partition. Its position in the topic's array gives the topic and partition number. */
+/**
+ * JSON representation of a partition. The topic name comes from the enclosing topic, and the partition number is
+ * the array index.
+ */
 interface PartitionJson {
   readonly group: number;
   readonly initial: readonly BrokerId[];
@@ -88,8 +91,8 @@ export function tablesToJson(tables: ClusterTables): ClusterStateJson {
 }
 
 /**
- * Parses the output of `tablesToJson`. Malformed input violates an invariant, because the checksum has already been
- * verified.
+ * Parses the output of `tablesToJson`. Malformed input is treated as an assertion failure, because the snapshot
+ * checksum has already been verified.
  */
 export function tablesFromJson(json: unknown): ClusterTables {
   const { version, ...rest } = fields(json);
@@ -104,7 +107,7 @@ export function tablesFromJson(json: unknown): ClusterTables {
   for (const each of list(rest['brokers'])) tables.putBroker(broker(each));
   if (rest['brokerNumbers'] !== undefined) tables.brokerNumbers = brokerNumbers(rest['brokerNumbers']);
   for (const each of list(rest['topics'])) tables.addTopic(topicState(each));
-  // Snapshots written before leadership history was introduced lack this field.
+  // This field is missing from snapshots written by releases without leadership history.
   if (rest['leadership'] !== undefined) tables.leadership = historyFromJson(rest['leadership']);
   for (const each of list(rest['users'] ?? [])) tables.users.put(user(each));
   for (const group of tables.byGroup.keys()) {

@@ -1,4 +1,4 @@
-/** `bellwether consume TOPIC`: prints records as they arrive. The flags follow kcat's. */
+/** `bellwether consume TOPIC`: prints records as they arrive. The flags are modeled on kcat. */
 import type { Command } from 'commander';
 import type { ConsumedRecord } from '../../client/index.js';
 import { integer } from '../base/arguments.js';
@@ -109,7 +109,7 @@ async function consume(context: Context, topic: string, flags: Flags, format: Re
   }
 }
 
-/** Returns the partitions to read, each with its start offset and, with `--exit`, its end offset. */
+/** Returns the partitions to read and their start offsets. With `--exit`, each partition also has an end offset. */
 async function resolvePartitions(
   { client }: Context,
   topic: string,

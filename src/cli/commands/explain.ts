@@ -1,4 +1,7 @@
-/** `bellwether explain TOPIC PARTITION`: explains why a partition has its current leader, or why it has none. */
+/**
+ * `bellwether explain TOPIC PARTITION`: explains why a broker is the partition leader, or why the partition has no
+ * leader.
+ */
 import type { Command } from 'commander';
 import type { LeaderExplanation, PartitionRef } from '../../client/index.js';
 import { integer } from '../base/arguments.js';
@@ -12,7 +15,7 @@ import { INT32_MAX } from '../../base/limits.js';
 export function addExplainCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('explain'))
     .description(
-      "Explain a partition's current leader, each replica's eligibility to lead, and recent leader changes.",
+      "Explain a partition's leadership: the current leader, the eligibility of each replica, and recent leader changes.",
     )
     .argument('<topic>', 'topic name; use __cluster with partition 0 for the metadata group')
     .argument('<partition>', 'partition number, starting at 0', integer(0, INT32_MAX))

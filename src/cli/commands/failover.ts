@@ -23,7 +23,7 @@ export function addFailoverCommand(program: Command, io: CliIo): void {
     .option('--target <id>', 'broker to become the leader (default: the best eligible follower)', nonEmpty)
     .option(
       '--dry-run',
-      'validate the request and show the new leader without moving leadership; new_term shows the current term',
+      'validate the request and show which broker would become the leader, without moving leadership; the new_term column shows the current term',
     )
     .action((topic: string, partition: number, flags: FailoverFlags, command: Command) =>
       withClient(io, command, async (context) => {
@@ -43,7 +43,8 @@ export function addFailoverCommand(program: Command, io: CliIo): void {
 }
 
 /**
- * Formats the result of a dry run for a terminal. The table would misleadingly show the current term as `new_term`.
+ * Formats the result of a dry run as a sentence. A table would be misleading, because `new_term` holds the current
+ * term in a dry run.
  */
 function dryRunProse(
   { topic, partition }: PartitionRef,

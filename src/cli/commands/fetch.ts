@@ -15,7 +15,7 @@ const COUNT_DEFAULT = 500;
 /** Maximum value of `--count`. Without `--follow`, all records are held in memory. */
 const COUNT_MAX = 1_000_000;
 
-/** Maximum time in milliseconds that each fetch request waits for records with `--follow`. */
+/** Long-poll timeout of each fetch request with `--follow`, in milliseconds. */
 const FOLLOW_WAIT_MS = 1000;
 
 interface FetchFlags {
@@ -42,7 +42,7 @@ export function addFetchCommand(program: Command, io: CliIo): void {
       `maximum number of records to read: 1 to ${COUNT_MAX} (default ${COUNT_DEFAULT}, unlimited with --follow)`,
       integer(1, COUNT_MAX),
     )
-    .option('--follow', 'keep reading new records; with --output json, prints one document per line')
+    .option('--follow', 'keep reading new records; with --output json, prints one JSON document per line')
     .action((topic: string, partition: number, flags: FetchFlags, command: Command) =>
       withClient(io, command, (context) => {
         const read = flags.follow === true ? follow : readOnce;
@@ -57,7 +57,7 @@ type Reader = (
   flags: FetchFlags,
 ) => Promise<void>;
 
-/** Reads up to `count` records, stopping at the high watermark, and prints them as one report. */
+/** Reads up to `count` records and prints them as one report. Stops early at the high watermark. */
 const readOnce: Reader = async ({ client, print }, ref, { offset, count = COUNT_DEFAULT }) => {
   const records: ConsumedRecord[] = [];
   let nextOffset = await firstOffset(client, ref, offset);
@@ -93,8 +93,8 @@ const follow: Reader = async ({ io, client, format }, ref, { offset, count = Num
 };
 
 /**
- * Fetches up to `wanted` records. Requests whole batches so that no batch is fetched twice, and drops the excess
- * records of the final batch.
+ * Fetches up to `wanted` records. Requests whole batches so that no batch is fetched twice. Records beyond `wanted`
+ * in the last batch are discarded.
  */
 async function fetchUpTo(
   client: Context['client'],

@@ -16,7 +16,7 @@ export function addGrantCommands(program: Command, io: CliIo): void {
       }),
     );
   withGrantArguments(program.command('revoke'))
-    .description('Revoke permissions from a user. Specify each one exactly as it was granted.')
+    .description('Revoke permissions from a user. Specify each permission exactly as it was granted.')
     .action((user: string, right: Right, names: readonly string[], _flags: unknown, command: Command) =>
       withClient(io, command, async (context) => {
         await context.client.admin.revoke(user, grantsOf(right, names));
@@ -37,7 +37,7 @@ function withGrantArguments(command: Command): Command {
     .addArgument(new Argument('<right>', 'permission').choices(PERMISSIONS))
     .argument(
       '[names...]',
-      'topic names, or consumer group names for "use"; PREFIX* matches all names with that prefix',
+      'topic names, or consumer group names for the "use" permission; PREFIX* matches all names with that prefix',
     );
 }
 

@@ -20,7 +20,7 @@ export function addGroupCommand(program: Command, io: CliIo): void {
     );
   withClientFlags(group.command('delete'))
     .description(
-      "Delete a consumer group's committed offsets. Stop its consumers first. This cannot be undone.",
+      "Delete a consumer group's committed offsets. Stop the group's consumers first. This cannot be undone.",
     )
     .argument('<group>', 'consumer group name')
     .option('--topic <topic>', 'delete only the offsets for this topic (default: all topics)')
@@ -85,7 +85,8 @@ async function deleteGroup(
   topic: string | undefined,
 ): Promise<void> {
   const all = await client.admin.deleteGroup(name, { topic });
-  // If nothing was deleted, `describeGroup` throws if the group does not exist.
+  // No deleted offsets may mean that the group does not exist. In that case, `describeGroup` throws
+  // GROUP_NOT_FOUND.
   if (all.length === 0) await client.admin.describeGroup(name);
   const deleted = all
     .filter((each) => each.topic !== GROUPS_TOPIC)

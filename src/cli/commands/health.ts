@@ -8,7 +8,7 @@ import { UnhealthyError } from '../base/command-errors.js';
 export function addHealthCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('health'))
     .description(
-      'Check whether every broker is ready to take part in commits. Exits with code 1 if any is not ready or is unreachable.',
+      'Check the readiness of every broker. Exits with code 1 if any broker is unreachable or is not ready to take part in commits.',
     )
     .action((_flags: unknown, command: Command) => withClient(io, command, printHealth));
 }

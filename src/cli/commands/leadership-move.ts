@@ -14,17 +14,21 @@ export interface MoveFlags {
 
 export function withMoveFlags(command: Command): Command {
   return command
-    .option('--expected-term <n>', 'move leadership only if this is the current term', integer(0, INT32_MAX))
+    .option(
+      '--expected-term <n>',
+      "move leadership only if the partition's current term equals this value",
+      integer(0, INT32_MAX),
+    )
     .option(
       '--max-block-ms <ms>',
-      `maximum time that a live leader rejects writes during the transfer: 1 to ${BLOCK_MS_MAX} (default 1000)`,
+      `maximum time that the old leader blocks writes during the leadership transfer: 1 to ${BLOCK_MS_MAX} (default 1000)`,
       integer(1, BLOCK_MS_MAX),
     );
 }
 
 /**
- * Prints the result of a leader change and its phase timings. If `prose` is given, it replaces the table on a
- * terminal.
+ * Prints the result of a leader change and its phase timings. When stdout is a terminal, the optional `prose` text
+ * replaces the table.
  */
 export function printMove(
   { print }: Context,

@@ -15,7 +15,7 @@ import { INT32_MAX } from '../../base/limits.js';
 /** Maximum number of partitions in one FetchOffsets or CommitOffsets request. */
 const PARTITIONS_PER_REQUEST = 1_000;
 
-/** Maximum number of partitions whose earliest and latest offsets are requested concurrently. */
+/** Maximum number of partitions to query concurrently for their earliest and latest offsets. */
 const LIST_OFFSETS_CONCURRENCY = 32;
 
 interface ListFlags {
@@ -96,7 +96,7 @@ async function listOffsets(
     sections: [offsetSection(offsets)],
     prose: offsets.length === 0 ? '' : undefined,
   });
-  // Explain the empty result on stderr, because stdout shows no table.
+  // An empty result prints nothing on stdout, so print an explanation on stderr.
   if (offsets.length === 0)
     await io.stderr.write(
       `group ${group} has no committed offsets${topic === undefined ? '' : ` for topic ${topic}`}\n`,
@@ -143,9 +143,12 @@ const LIST_HEAD = [
 ] as const;
 
 /**
- * Resets a group's committed offsets. Each partition is claimed with the next generation, so only one of two
- * concurrent resets succeeds and later commits from the current consumer are rejected. A group that commits without
- * generations is not fenced, because that would lock it out permanently.
+ * Resets a consumer group's committed offsets. The reset claims the next group generation for each partition. This
+ * fences the current consumer, whose later commits are rejected. It also ensures that only one of two concurrent
+ * resets succeeds.
+ *
+ * A group that commits without generations is not fenced, because a stored generation would make all of its future
+ * commits fail.
  */
 async function reset({ io, client, print }: Context, group: string, flags: ResetFlags): Promise<void> {
   const { topic, partition, to, dryRun = false } = flags;
@@ -185,7 +188,8 @@ async function reset({ io, client, print }: Context, group: string, flags: Reset
 }
 
 /**
- * Groups partitions into commit requests, each with one generation and at most `PARTITIONS_PER_REQUEST` partitions.
+ * Splits partitions into commit requests. Each request has a single generation and at most `PARTITIONS_PER_REQUEST`
+ * partitions.
  */
 function byGeneration<P extends { readonly generation: number | undefined }>(
   planned: readonly P[],

@@ -39,7 +39,7 @@ export function addProduceCommand(program: Command, io: CliIo): void {
     )
     .option(
       '-K, --key-delimiter <c>',
-      'delimiter between key and value; a line without it has no key; supports \\t \\n \\0 \\xHH (default: no keys)',
+      'delimiter between key and value; lines without the delimiter have no key; supports \\t \\n \\0 \\xHH (default: no keys)',
       delimiter,
     )
     .option('-H, --header <name=value>', 'add a header to each record; may be repeated', headers)
@@ -67,8 +67,7 @@ export function addProduceCommand(program: Command, io: CliIo): void {
 }
 
 /**
- * Produces the input lines. Always prints how many records were appended and how many were not, even if it then
- * throws.
+ * Produces one record per input line. Prints the counts of appended and failed records, even if an error is thrown.
  */
 async function produceLines(
   context: Context,
@@ -112,7 +111,7 @@ async function produceLines(
     if (sender.failure !== undefined) throw sender.failure;
   } catch (error) {
     await sender.end().catch(() => undefined);
-    // Ignore a failure to print the summary, such as a closed pipe, so that the original error is reported.
+    // Ignore errors from printing the summary, such as a closed pipe, so that they do not mask the original error.
     await printResult().catch(() => undefined);
     throw error;
   } finally {
@@ -131,7 +130,8 @@ function summary({ counts }: RecordSender): string {
 }
 
 /**
- * Yields input chunks until the input ends or `stopped` resolves. Complete lines read by then are still produced.
+ * Yields input chunks until the input ends or `stopped` resolves. Complete lines that were already read are still
+ * produced.
  */
 async function* untilStopped(
   input: AsyncIterable<Uint8Array>,

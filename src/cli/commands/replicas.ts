@@ -25,7 +25,7 @@ export function addReassign(topic: Command, io: CliIo): void {
     .description("Move a partition's replicas to other brokers while the partition stays online.")
     .argument('<topic>', 'topic name')
     .argument('<partition>', 'partition number, starting at 0', integer(0, INT32_MAX))
-    .option('--replicas <id,...>', 'target brokers; the first is the preferred leader', brokerNames)
+    .option('--replicas <id,...>', 'target brokers; the first broker is the preferred leader', brokerNames)
     .option('--cancel', 'cancel the reassignment in progress and restore the previous replicas')
     .action((name: string, partition: number, flags: ReassignFlags, command: Command) => {
       if ((flags.replicas === undefined) !== (flags.cancel === true)) {
@@ -71,8 +71,8 @@ async function reassign(context: Context, ref: PartitionRef, flags: ReassignFlag
       const moving = (await client.admin.listReassignments()).find((each) => isOf(each, ref));
       const now = await replicasOf(context, ref);
       if (moving?.target !== undefined) return { done: false, text: await progressOf(context, moving) };
-      // The responding broker may not know about the reassignment yet, so also compare the replicas with the
-      // target.
+      // The responding broker may have stale metadata that omits the reassignment, so also compare the current
+      // replicas with the target replicas.
       const done = replicas === undefined || now.join() === replicas.join();
       return {
         done,

@@ -21,7 +21,7 @@ export function addServeCommand(program: Command, io: CliIo): void {
     )
     .option(
       '--config <file>',
-      'JSON config file with these flag names as keys; flags and BELLWETHER_* variables take precedence',
+      'JSON config file that uses the flag names as keys; flags and BELLWETHER_* environment variables override the file',
     )
     .option('--check', 'validate the settings, print each value and its source, and exit')
     .option('--id <name>', 'broker ID, unique in the cluster')
@@ -29,9 +29,9 @@ export function addServeCommand(program: Command, io: CliIo): void {
     .option('--peer-listen <host:port>', 'listener address for inter-broker traffic')
     .option(
       '--peers <id=host:port,...>',
-      'IDs and --peer-listen addresses of all brokers; with --join, a subset is enough',
+      'IDs and --peer-listen addresses of all brokers; with --join, listing some of the brokers is sufficient',
     )
-    .option('--data <dir>', 'data directory; each broker needs its own')
+    .option('--data <dir>', 'data directory; must not be shared with another broker')
     .option('--join', 'join an existing cluster instead of bootstrapping a new one from --peers');
   addListenerOptions(serveCommand)
     .option('--tls-dir <dir>', 'enable TLS with the ca.crt, broker.crt and broker.key in this directory')
@@ -39,17 +39,17 @@ export function addServeCommand(program: Command, io: CliIo): void {
     .option('--allow-plaintext', 'with --tls-dir, also accept plaintext connections while migrating to TLS')
     .option(
       '--http-listen <host:port[+]|off>',
-      'listener address for probes, metrics and the console; with +, use the next free port if this one is in use (default 127.0.0.1:9701+)',
+      'HTTP listener address for health probes, metrics and the web console; a trailing + selects the next free port if the port is in use (default 127.0.0.1:9701+)',
     )
     .option('--console <off|read|manage>', 'access level of the web console (default read)')
     .option(
       '--console-hosts <name,...>',
-      'additional host names that the console accepts, such as the name of a reverse proxy',
+      'additional host names that the web console accepts, such as the host name of a reverse proxy',
     )
     .option('--default-partitions <n>', 'default number of partitions for new topics (default 1)')
     .option(
       '--cluster <name>',
-      `cluster name; a data directory with a different name is rejected (default ${DEFAULT_CLUSTER_NAME})`,
+      `cluster name; startup fails if the data directory has a different cluster name (default ${DEFAULT_CLUSTER_NAME})`,
     )
     .option('--rack <name>', 'rack or zone of this broker')
     .option(
@@ -65,7 +65,7 @@ export function addServeCommand(program: Command, io: CliIo): void {
     )
     .option(
       '--feature-level <n>',
-      'highest feature level that this broker supports; set it to keep an upgrade reversible',
+      'highest feature level that this broker supports; set it to the current level so that an upgrade can be rolled back',
     )
     .option(
       '--feature-level-delay-ms <ms>',
@@ -79,21 +79,18 @@ function addListenerOptions(command: Command): Command {
     .option('--advertise <host:port>', 'address advertised to gRPC clients (default: --listen)')
     .option(
       '--kafka-listen <host:port[+]>',
-      'listener address for Kafka clients; with +, use the next free port if this one is in use (default: disabled)',
+      'listener address for Kafka clients; a trailing + selects the next free port if the port is in use (default: disabled)',
     )
     .option('--kafka-advertise <host:port>', 'address advertised to Kafka clients (default: --kafka-listen)')
     .option(
       '--outside-listen <host:port>',
-      "listener address for gRPC clients outside the brokers' network, such as a container network",
+      "external listener address for gRPC clients, for example clients outside the brokers' container network",
     )
     .option(
       '--outside-advertise <host:port>',
       'address advertised to external gRPC clients (default: --outside-listen)',
     )
-    .option(
-      '--kafka-outside-listen <host:port>',
-      "listener address for Kafka clients outside the brokers' network",
-    )
+    .option('--kafka-outside-listen <host:port>', 'external listener address for Kafka clients')
     .option(
       '--kafka-outside-advertise <host:port>',
       'address advertised to external Kafka clients (default: --kafka-outside-listen)',
@@ -150,7 +147,8 @@ async function serve(io: CliIo, flags: Readonly<Record<string, unknown>>, comman
     });
     const signal = await Promise.race([stopped, failed]);
     log('info', 'stopping', { signal });
-    // Skip the leadership transfer on SIGINT. Ctrl-C usually stops the whole cluster, so no broker could take over.
+    // Skip the leadership transfer on SIGINT. Ctrl-C usually stops the whole cluster, so no broker would remain to
+    // become the leader.
     if (signal === 'SIGTERM') log('info', 'leadership transferred', { ledStill: await running.drain() });
   } catch (error) {
     const end = hasServed ? removedText(error) : undefined;
@@ -165,8 +163,8 @@ async function serve(io: CliIo, flags: Readonly<Record<string, unknown>>, comman
 }
 
 /**
- * Watches for the exit of a parent process, such as `up`, that spawned this broker with an IPC channel. `ended`
- * resolves when the parent exits for any reason, so that the broker is not orphaned.
+ * Watches for the exit of the parent process, so that the broker is not orphaned. Applies if a parent such as `up`
+ * spawned the broker with an IPC channel. `ended` resolves when the parent exits for any reason.
  */
 function watchParentProcess(): { readonly ended: Promise<string>; dispose(): void } {
   let notify: () => void = () => undefined;
@@ -177,7 +175,7 @@ function watchParentProcess(): { readonly ended: Promise<string>; dispose(): voi
   return {
     ended,
     dispose() {
-      // The IPC channel keeps the process alive only while it has a listener.
+      // Remove the listener, because an IPC channel with a listener keeps the process alive.
       process.off('disconnect', notify);
     },
   };

@@ -39,8 +39,8 @@ export function addTopicCommand(program: Command, io: CliIo): void {
       withClient(io, command, async (context) => {
         const topic = await context.client.admin.describeTopic(name);
         const sizes = context.client.admin.describeLogs(name, { timeoutMs: SIZES_MS_MAX });
-        // Brokers of release 0.1.0 do not report partition sizes. If the request fails, print the topic without
-        // them.
+        // Brokers that run version 0.1.0 do not report partition sizes. If the size request fails, print the topic
+        // without sizes.
         await printTopic(context, topic, await sizes.catch((): LogSummary[] => []));
       }),
     );
@@ -65,12 +65,12 @@ function addCreate(topic: Command, io: CliIo): void {
     .argument('<topic>', 'topic name: 1 to 249 characters from [a-zA-Z0-9._-]')
     .option(
       '--partitions <n>',
-      `number of partitions: 1 to ${PARTITIONS_MAX} (default: the brokers' --default-partitions)`,
+      `number of partitions: 1 to ${PARTITIONS_MAX} (default: the broker setting --default-partitions)`,
       integer(1, PARTITIONS_MAX),
     )
     .option(
       '--replication-factor <n>',
-      `replicas per partition: 1 to ${BROKERS_MAX} (default 3, or the number of brokers if smaller)`,
+      `replication factor: 1 to ${BROKERS_MAX} (default 3, or the number of brokers if there are fewer)`,
       integer(1, BROKERS_MAX),
     )
     .option('--config <name=value>', CONFIG_HELP, configEntries)

@@ -20,11 +20,11 @@ import { stopSignal } from '../base/stop-signal.js';
 import { printStartupSummary, brokerExitText, allBrokersExited, type UpState } from '../launch/up-report.js';
 import { COOL_DOWN_MS_MAX, PARTITIONS_MAX } from '../../base/limits.js';
 
-/** Maximum time to wait for all brokers to start serving. */
+/** Maximum time in milliseconds to wait for all brokers to start serving. */
 const START_TIMEOUT_MS = 30_000;
-/** Time after which a slow startup prints a notice. */
+/** A notice is printed if startup takes longer than this many milliseconds. */
 const SLOW_START_NOTICE_MS = 3_000;
-/** Maximum time to wait for partition leaders to be elected after the brokers have started. */
+/** Maximum time in milliseconds to wait for partition leader elections after the brokers have started. */
 const ELECT_TIMEOUT_MS = 10_000;
 const PORT_MAX = 65_000;
 
@@ -57,12 +57,12 @@ export function addUpCommand(program: Command, io: CliIo): void {
     .option('--peer-port <n>', 'inter-broker port of the first broker', integer(1, PORT_MAX), peerPort)
     .option(
       '--kafka-port <n>',
-      `Kafka port of the first broker; uses the next free port if this one is in use (default: ${kafkaPort})`,
+      `Kafka port of the first broker; if the port is in use, the next free port is selected (default: ${kafkaPort})`,
       integer(1, PORT_MAX),
     )
     .option(
       '--http-port <n>',
-      `HTTP port of the first broker for probes, metrics and the console; uses the next free port if this one is in use (default: ${httpPort})`,
+      `HTTP port of the first broker, for health probes, metrics and the web console; if the port is in use, the next free port is selected (default: ${httpPort})`,
       integer(1, PORT_MAX),
     )
     .option('--data <dir>', "parent directory of the brokers' data directories", nonEmpty, data)
@@ -71,7 +71,7 @@ export function addUpCommand(program: Command, io: CliIo): void {
     .addOption(
       new Option(
         '--console <off|read|manage>',
-        'access level of the web console, which listens only on loopback (default manage)',
+        'access level of the web console; the console listens only on the loopback interface (default manage)',
       ).choices(['off', 'read', 'manage']),
     )
     .option('--leader-balance <on|off>', LEADER_BALANCE.help, onOrOff)
@@ -84,7 +84,7 @@ export function addUpCommand(program: Command, io: CliIo): void {
       }
       if (flags.tls !== true && (io.env['BELLWETHER_ADMINS'] ?? '') !== '') {
         command.error(
-          'error: BELLWETHER_ADMINS enables authorization, but no client could authenticate yet: add --tls, or create users first',
+          'error: BELLWETHER_ADMINS enables authorization, but no authentication method is configured: add --tls, or create users first',
         );
       }
       return up(io, flags);
@@ -146,8 +146,8 @@ async function up(io: CliIo, flags: Flags): Promise<void> {
     onExit: (broker, end) => {
       if (started) void printLine(brokerExitText(broker, end, cluster.running));
       else ends.set(broker.id, end);
-      // Membership may have changed since the last run, so an initial broker that has been removed does not fail
-      // the startup.
+      // An initial broker may have been removed from the cluster since the last run. Its exit must not fail the
+      // startup.
       const isRequired = !started && !broker.isAdded && !exitedAsNonMember(end);
       if (isRequired || (!started && cluster.running.length === 0))
         failure.report(startFailed(broker.id, end));
@@ -185,8 +185,8 @@ interface Start {
 }
 
 /**
- * Waits for every broker to listen and for the cluster to start, then creates the requested topics. No request is
- * sent until the spawned brokers are listening, because until then another cluster could respond on the same ports.
+ * Waits for the brokers to listen and for the cluster to start, then creates the requested topics. Sends no request
+ * before the spawned brokers are listening, because another cluster might be using the same ports.
  */
 async function prepare(cluster: LocalCluster, { ends, tls, topics, aborted }: Start): Promise<UpState> {
   await cluster.listening;
@@ -216,8 +216,8 @@ async function prepare(cluster: LocalCluster, { ends, tls, topics, aborted }: St
 }
 
 /**
- * Returns the default base port `usual` for the Kafka or HTTP listeners. If that range overlaps the client or
- * inter-broker ports, returns the first port above both of those ranges.
+ * Returns the base port for the Kafka or HTTP listeners, which is normally `usual`. If the resulting port range
+ * overlaps the client or inter-broker ports, returns the first port above the client and inter-broker ranges.
  */
 function nonOverlappingPort({ brokers, port, peerPort }: Flags, usual: number): number {
   const isInUse = [port, peerPort].some((used) => Math.abs(used - usual) < brokers);
@@ -235,9 +235,9 @@ function serveArgs(
 }
 
 /**
- * Checks whether the exit of a broker during startup is fatal.
+ * Checks whether a broker's exit during startup is fatal.
  *
- * @throws BellwetherError if the broker is one of the initial brokers and is still a cluster member.
+ * @throws BellwetherError if the broker is an initial broker and is still a cluster member.
  */
 function checkStartupExit(
   { brokers }: LocalCluster,

@@ -20,7 +20,7 @@ export function addUserCommand(program: Command, io: CliIo): void {
     .argument(...USER)
     .option(
       '--bytes-per-second <n>',
-      `quota per broker in bytes per second: at least ${BYTES_PER_SECOND_MIN}, or 0 for unlimited (default)`,
+      `per-broker throughput quota in bytes per second: at least ${BYTES_PER_SECOND_MIN}, or 0 for unlimited (default)`,
       integer(0, Number.MAX_SAFE_INTEGER),
     )
     .action((name: string, { bytesPerSecond }: { readonly bytesPerSecond?: number }, command: Command) =>
@@ -33,7 +33,7 @@ export function addUserCommand(program: Command, io: CliIo): void {
     );
   withClientFlags(user.command('remove'))
     .description(
-      "Remove a user with its tokens and grants, and close the user's open streams and connections.",
+      "Remove a user. Deletes the user's tokens and grants, and closes the user's open streams and connections.",
     )
     .argument(...USER)
     .action((name: string, _flags: unknown, command: Command) =>

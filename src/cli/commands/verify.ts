@@ -47,7 +47,11 @@ export function addVerifyCommand(program: Command, io: CliIo): void {
       'Run a produce and consume workload, then check for lost, duplicated or reordered records. Exits with code 1 if a guarantee was violated.',
     )
     .option('--brokers <host:port,...>', 'cluster to verify; same as --bootstrap', addresses)
-    .option('--local <n>', 'start and verify a temporary cluster of n brokers: 1 to 7', integer(1, 7))
+    .option(
+      '--local <n>',
+      'start and verify a temporary cluster with this many brokers: 1 to 7',
+      integer(1, 7),
+    )
     .option('--faults <fault,...>', `faults to inject (requires --local): ${FAULTS.join(', ')}`, faultsFlag)
     .addOption(new Option('--torment <fault,...>').argParser(faultsFlag).hideHelp())
     .option('--every <time>', 'interval between faults', durationMs(EVERY_MIN_MS, EVERY_MAX_MS), 3_000)
@@ -66,7 +70,7 @@ export function addVerifyCommand(program: Command, io: CliIo): void {
     )
     .option(
       '--record-bytes <n>',
-      `size of each record: ${RECORD_BYTES_MIN} to ${RECORD_BYTES_MAX}`,
+      `size of each record in bytes: ${RECORD_BYTES_MIN} to ${RECORD_BYTES_MAX}`,
       integer(RECORD_BYTES_MIN, RECORD_BYTES_MAX),
       100,
     )

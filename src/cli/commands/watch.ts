@@ -78,8 +78,9 @@ async function watch(context: Context, flags: WatchFlags, signal: AbortSignal): 
 }
 
 /**
- * Returns the message that reports the start position. If the position is beyond the end of the history, the
- * message warns that changes will be skipped, so that the silence is not mistaken for a stable cluster.
+ * Returns the message that reports the start position of the watch. If the start position is beyond the end of the
+ * leadership history, the message warns that changes will be skipped. Without the warning, an empty output would
+ * suggest that no leader has changed.
  */
 function startText(sequence: number, lastSequence = sequence): string {
   const text = `watching for changes after sequence ${sequence}`;
@@ -92,8 +93,9 @@ function startText(sequence: number, lastSequence = sequence): string {
 }
 
 /**
- * Formats a leader change. A change is delivered a second time when its first write is known. A terminal then shows
- * only the first write, while JSON and tab-separated output repeat the whole change.
+ * Formats a leader change. The watch delivers a change a second time when its first-write latency becomes known.
+ * For the second delivery, terminal output shows only that latency. JSON and tab-separated output repeat the whole
+ * change.
  */
 function lineOf({ io, format }: Context, change: LeadershipChange, isNew: boolean): string {
   if (format === 'json') return `${JSON.stringify(changeDocument(change))}\n`;

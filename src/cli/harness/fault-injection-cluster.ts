@@ -1,6 +1,6 @@
 /**
- * A local cluster for fault injection by `verify`. Brokers run as child processes, optionally connected through TCP
- * proxies.
+ * A local cluster that `verify` uses for fault injection. Brokers run as child processes, optionally connected
+ * through TCP proxies.
  */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,7 +17,10 @@ import { PeerProxies } from './peer-proxies.js';
 
 /** Maximum time in milliseconds to wait for all brokers to start serving. */
 const START_TIMEOUT_MS = 30_000;
-/** Number of recent stderr lines retained per broker, for the error message if the broker exits unexpectedly. */
+/**
+ * Number of recent stderr lines to retain per broker. The lines are included in the error if the broker exits
+ * unexpectedly.
+ */
 const STDERR_TAIL_LINES = 20;
 
 export interface FaultInjectionClusterOptions {
@@ -57,8 +60,8 @@ export class FaultInjectionCluster implements FaultTarget {
   }
 
   /**
-   * Starts brokers n1, n2, ... on free ports with data in a temporary directory, and waits until they are connected
-   * to each other.
+   * Starts brokers n1, n2, ... and waits until they are connected to each other. The brokers use free ports and a
+   * temporary data directory.
    */
   static async start(options: FaultInjectionClusterOptions): Promise<FaultInjectionCluster> {
     const cluster = new FaultInjectionCluster(options, await mkdtemp(join(tmpdir(), 'bellwether-verify-')));
@@ -113,7 +116,8 @@ export class FaultInjectionCluster implements FaultTarget {
     const members = [...this.#members.values()].map(({ id, address }) => ({ id, address }));
     const starting = { members: () => members, aborted: this.#aborted.signal, timeoutMs: withinMs };
     try {
-      // On timeout, `clusterStarted` returns the last metadata it received, which may list brokers that are down.
+      // Check that every broker is alive, because `clusterStarted` also returns on timeout, when some brokers may
+      // be down.
       return (await clusterStarted(starting)).brokers.every(({ alive }) => alive);
     } catch (error) {
       if (error instanceof BellwetherError && error.reason === 'NO_LEADER') return false;
@@ -146,8 +150,8 @@ export class FaultInjectionCluster implements FaultTarget {
     const ids = Array.from({ length: brokerCount }, (_, i) => `n${i + 1}`);
     const ports = await freePorts((mayCut ? 3 : 2) * brokerCount);
     const at = (block: number, i: number): string => `${HOST}:${ports[block * brokerCount + i] ?? 0}`;
-    // Each broker registers the address listed for it in --peers, so listing the proxies routes all peer traffic
-    // through them.
+    // Each broker advertises its own --peers address. Listing the proxy addresses therefore routes all inter-broker
+    // traffic through the proxies.
     const peers = ids.map((id, i) => `${id}=${at(mayCut ? 2 : 1, i)}`).join(',');
     ids.forEach((id, i) => {
       const args = ['serve', '--id', id, '--listen', at(0, i), '--peer-listen', at(1, i)];
@@ -176,7 +180,7 @@ export class FaultInjectionCluster implements FaultTarget {
     );
     member.child = child;
     child.once('close', (code, signal) => {
-      // An intentional kill or stop clears `member.child` first, so such an exit is not reported.
+      // Do not report an intentional kill or stop. Those paths clear `member.child` before the process exits.
       if (member.child !== child) return;
       member.child = undefined;
       const stderrTail = member.lines.join('\n');
@@ -195,7 +199,7 @@ export class FaultInjectionCluster implements FaultTarget {
     member.child = undefined;
     if (child === undefined || hasExited(child)) return;
     const gone = once(child, 'exit');
-    // Close the broker's proxy so that peers get "connection refused", as they would from the dead broker itself.
+    // Close the broker's proxy so that peers get "connection refused", as they would without a proxy.
     this.#proxies?.shut(id);
     child.kill('SIGKILL');
     await gone;

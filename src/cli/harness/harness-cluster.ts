@@ -1,7 +1,7 @@
 /**
  * Runs a cluster for a test harness that starts one bridge process per node. The first process starts all brokers.
- * Each later process takes over its own node's broker, with the same addresses and data directory. A process that
- * is restarted after a kill starts its broker again.
+ * Each later process takes over the broker of its own node and reuses that broker's addresses and data directory.
+ * If the harness kills and restarts a process, the new process restarts the node's broker.
  */
 import { once } from 'node:events';
 import { connect as dial, createServer } from 'node:net';
@@ -17,8 +17,8 @@ import { connect } from '../../client/index.js';
 import { joinRun, type HarnessRun } from './harness-run.js';
 
 /**
- * Maximum time in milliseconds to wait for a released broker to start in its new process before releasing the next
- * one.
+ * Maximum time in milliseconds to wait for a released broker to start in its new process. The next broker is
+ * released after that.
  */
 const TAKE_OVER_MS_MAX = 10_000;
 
@@ -29,24 +29,24 @@ interface Addresses {
 }
 
 /**
- * Maximum time in milliseconds to wait for the first process to release a broker, including time queued after
- * earlier requests.
+ * Maximum time in milliseconds to wait for the first process to release a broker. Includes the time spent queued
+ * behind earlier requests.
  */
 const RELEASE_TIMEOUT_MS = 30_000;
 
 /** Cluster information that the first process publishes to the other processes. */
 interface ClusterInfo {
   readonly brokers: Readonly<Record<string, Addresses>>;
-  /** Port on which the first process accepts requests to release a broker. */
+  /** Port that the first process listens on for broker release requests. */
   readonly port: number;
 }
 
 type Log = NonNullable<EmbeddedClusterOptions['log']>;
 
 /**
- * Returns a function that starts or joins the cluster of this process's harness run.
+ * Returns a function that starts or joins the cluster for the current harness run.
  *
- * @param followsNetwork - Whether network partitions in the harness also disconnect the node's broker from its
+ * @param followsNetwork - Whether a network partition in the harness also disconnects the node's broker from its
  * peers.
  */
 export function harnessCluster(log: Log, followsNetwork: boolean): OpenCluster {
@@ -116,8 +116,8 @@ async function startAll(
 let releaseQueue: Promise<unknown> = Promise.resolve();
 
 /**
- * Handles a release request: reads a broker ID, stops that broker, confirms, and waits until the requesting process
- * has started the broker.
+ * Handles a broker release request. Reads the broker ID, stops that broker and sends a confirmation. Then waits
+ * until the requesting process has started the broker.
  */
 async function releaseBroker(cluster: EmbeddedCluster, socket: Socket): Promise<void> {
   socket.on('error', () => undefined);
@@ -134,8 +134,8 @@ async function releaseBroker(cluster: EmbeddedCluster, socket: Socket): Promise<
 }
 
 /**
- * Starts one node's broker in this process. Then closes `taken`, the connection of the release request, to notify
- * the first process.
+ * Starts one node's broker in this process. Then notifies the first process by closing `taken`, the connection that
+ * carried the release request.
  */
 async function startOne(
   run: HarnessRun,
@@ -173,8 +173,8 @@ async function startOne(
 }
 
 /**
- * Asks the first process to release a broker. Returns the open connection, or undefined if the request fails, which
- * normally means that the first process and its brokers have exited.
+ * Asks the first process to release a broker, and returns the open connection. Returns undefined if the request
+ * fails. A failure normally means that the first process and its brokers have exited.
  */
 async function requestBroker(port: number, nodeId: string): Promise<Socket | undefined> {
   const socket = dial(port, '127.0.0.1');
@@ -186,6 +186,6 @@ async function requestBroker(port: number, nodeId: string): Promise<Socket | und
     return socket;
   } catch {
     socket.destroy();
-    return undefined; // If the broker is still running, starting it here fails on the data directory lock.
+    return undefined; // Ignoring the error is safe. If the broker is still running, the data directory lock prevents this process from starting it.
   }
 }

@@ -1,8 +1,10 @@
 /**
- * Discovery among the bridge processes of one test harness. Maelstrom starts one process per node and gives it no
- * way to contact the others directly. All processes have the same parent and receive the same node IDs in the init
- * message, so they meet in a temporary directory whose name is derived from both. A run has one process per node: a
- * second process with the same node ID belongs to a different run.
+ * Lets the bridge processes of one test harness run discover each other. Maelstrom starts one process per node and
+ * provides no direct channel between the processes. All processes have the same parent process and receive the same
+ * node IDs in the init message. They coordinate through a temporary directory that is named after the parent
+ * process and the node IDs.
+ *
+ * A run has one process per node. A second process with the same node ID belongs to a different run.
  */
 import { createHash, randomUUID } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, readlinkSync, renameSync, rmdirSync, rmSync } from 'node:fs';
@@ -20,7 +22,7 @@ const START_MS_MAX = 30_000;
 /** Identifies the process of one node in a run. */
 interface Member {
   readonly pid: number;
-  /** Process start time, which distinguishes the process from a later one that reuses its PID. */
+  /** Process start time. Used to detect PID reuse. */
   readonly startedAt: string;
 }
 
@@ -36,8 +38,9 @@ export interface HarnessRun {
   /** Whether this process is the first of the run and must start the cluster. */
   readonly isFirst: boolean;
   /**
-   * Waits for the first process to publish the cluster information, and returns it with whether that process is
-   * still alive. Returns undefined on timeout or if all other processes exit first.
+   * Waits for the first process to publish the cluster information. Returns that information and whether the first
+   * process is still alive. Returns undefined on timeout, or if all other processes exit before the information is
+   * published.
    */
   awaitPublished(): Promise<PublishedInfo | undefined>;
   publish(facts: unknown): void;
@@ -47,7 +50,9 @@ export interface HarnessRun {
   leave(): void;
 }
 
-/** Joins a run of this harness that has no process for `nodeId` yet, or creates a new run. */
+/**
+ * Joins an existing harness run that has no process for `nodeId` yet. Creates a new run if there is no such run.
+ */
 export async function joinRun(
   nodeId: string,
   nodeIds: readonly string[],
@@ -117,8 +122,8 @@ function membersOf(directory: string): string[] {
 }
 
 /**
- * Acquires the lock file that serializes joining a run, and returns a function that releases it. Removes a lock
- * whose holder has exited.
+ * Acquires the lock file that allows only one process at a time to join a run. Returns a function that releases the
+ * lock. Removes a stale lock if its holder has exited.
  */
 async function acquireLock(rendezvousDirectory: string): Promise<() => void> {
   const lock = join(rendezvousDirectory, 'lock');
@@ -139,8 +144,8 @@ async function acquireLock(rendezvousDirectory: string): Promise<() => void> {
 }
 
 /**
- * Identifies the harness process by PID and start time. Skips ancestors that share this process's stdin, such as
- * the wrapper script that Maelstrom requires.
+ * Identifies the harness process by PID and start time. Skips ancestor processes that share this process's stdin,
+ * such as the wrapper script that Maelstrom requires.
  */
 function harnessOf(parent: number): string {
   const input = inputOf('self');
@@ -154,7 +159,7 @@ function harnessOf(parent: number): string {
 }
 
 /**
- * Returns the identifier of the pipe or socket that is a process's stdin. Returns undefined for any other kind of
+ * Returns the identifier of a process's stdin if stdin is a pipe or socket. Returns undefined for any other kind of
  * stdin, or if /proc is unavailable.
  */
 function inputOf(pid: string): string | undefined {

@@ -1,10 +1,10 @@
 /**
- * TCP proxies for simulating network partitions. Each broker's inter-broker listener has one proxy, which all other
- * brokers connect to.
+ * TCP proxies for simulating network partitions. Each broker's inter-broker listener has one proxy. Other brokers
+ * connect to the broker through that proxy.
  *
- * To isolate a broker, the proxies pause all connections to its proxy and all connections that it opened to other
- * proxies. The proxies cannot tell from the traffic which broker opened a connection, so they look up the process
- * that owns the remote socket (process-sockets.ts, Linux only).
+ * To isolate a broker, the proxies pause all of its inbound and outbound connections. The traffic does not identify
+ * the source broker of a connection, so the proxies look up the process that owns the remote socket
+ * (process-sockets.ts, Linux only).
  */
 import { once } from 'node:events';
 import { connect as dial, createServer, type Server, type Socket } from 'node:net';
@@ -12,7 +12,10 @@ import { splitAddress } from '../../base/config.js';
 import { invariant } from '../../base/invariant.js';
 import { localPortsOf } from './process-sockets.js';
 
-/** Configuration of one broker's proxy, which forwards connections from `listen` to `target` (both HOST:PORT). */
+/**
+ * Configuration of one broker's proxy. The proxy forwards connections from `listen` to `target`. Addresses are
+ * HOST:PORT.
+ */
 export interface Route {
   readonly id: string;
   readonly listen: string;
@@ -77,8 +80,8 @@ export class PeerProxies {
   }
 
   /**
-   * Total traffic forwarded in both directions. A chunk is the result of one socket read, which is about one packet
-   * under light load.
+   * Total traffic forwarded in both directions. A chunk is the result of one socket read. Under light load, a chunk
+   * is about one packet.
    */
   get passed(): { readonly bytes: number; readonly chunks: number } {
     return { bytes: this.#bytes, chunks: this.#chunks };
@@ -110,7 +113,7 @@ export class PeerProxies {
     }
   }
 
-  /** Resets every connection to and from a broker, as a restarting network switch might. */
+  /** Resets every connection to and from a broker. Simulates the restart of a network switch. */
   reset(id: string): void {
     const dialled = this.#dialledBy(id);
     for (const { to, inbound, outbound } of this.#connections) {
@@ -143,8 +146,8 @@ export class PeerProxies {
       forget();
     });
     outbound?.once('close', forget);
-    // Closing one socket closes the other. Paused sockets are not read, so during a network partition the close is
-    // delayed.
+    // Closing either socket closes the other socket. During a network partition, the sockets are paused, so the
+    // close is not detected until the partition heals.
     this.#forward(connection, inbound, outbound);
     if (outbound !== undefined) this.#forward(connection, outbound, inbound);
     if (isCut) inbound.pause();
@@ -181,8 +184,9 @@ function hold(connection: Connection): void {
 }
 
 /**
- * Resets a connection, or destroys the socket if it has already been ended. libuv's uv_tcp_close_reset fails while
- * a shutdown is pending. Node then never releases the socket, and the process spins forever on exit.
+ * Resets a connection. If the socket has already been ended, destroys it instead, because libuv's
+ * uv_tcp_close_reset fails while a shutdown is pending. After that failure, Node never releases the socket, and the
+ * process busy-loops on exit.
  */
 function reset(socket: Socket | undefined): void {
   if (socket?.writableEnded === true) socket.destroy();

@@ -30,6 +30,6 @@ function socketInode(pid: number, descriptor: string): string | undefined {
   try {
     return /^socket:\[(\d+)\]$/.exec(readlinkSync(`/proc/${pid}/fd/${descriptor}`))?.[1];
   } catch {
-    return undefined; // The descriptor was closed after the directory was listed.
+    return undefined; // The file descriptor was closed after the directory was listed.
   }
 }

@@ -1,22 +1,24 @@
-/** Interprets the exit of a broker process that `bellwether up` started. */
+/** Determines why a broker process exited. Used for the brokers that `bellwether up` starts. */
 
 import { BellwetherError, isReason } from '../../errors/bellwether-error.js';
 
 export interface BrokerExit {
   /** The signal or exit code, such as "SIGKILL" or "exit code 1". */
   readonly status: string;
-  /** The broker's last error message, without the "bellwether: " prefix. Undefined if it printed none. */
+  /**
+   * The broker's last error message, without the "bellwether: " prefix. Undefined if the broker printed no error.
+   */
   readonly errorMessage: string | undefined;
 }
 
 /**
- * Matches the errors with which peers reject a broker that is not a cluster member. See `Peers` and
- * `registerBroker`. Peers of release 0.2.0 and earlier use the wording "is not one of the peers".
+ * Matches the errors that peers return to a broker that is not a cluster member. See `Peers` and `registerBroker`.
+ * Peers that run version 0.2.0 or earlier use the wording "is not one of the peers".
  */
 const NOT_A_MEMBER =
   /was removed from the cluster|is not a known peer|is not one of the peers|is not in the cluster/;
 
-/** Matches the message of a broker that was removed from the cluster while serving, which is a normal exit. */
+/** Matches the exit message of a running broker that was removed from the cluster. Such an exit is not an error. */
 const REMOVED = /^broker \S+ was removed from the cluster; /;
 
 /** Returns whether the broker exited because it is not, or is no longer, a cluster member. */

@@ -2,15 +2,15 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-/** Time that a broker has to shut down before it is killed with SIGKILL. */
+/** Shutdown grace period in milliseconds. A broker that is still running after this time is killed with SIGKILL. */
 const STOP_GRACE_MS = 5_000;
 
 /**
- * Spawns `bellwether` with `args`, discards its stdout and passes each stderr line to `onLine`. The child gets an
- * IPC channel so that it can detect the exit of this process.
+ * Spawns `bellwether` with `args`. Discards the child's stdout and passes each stderr line to `onLine`. The child
+ * gets an IPC channel so that it can detect when the parent process exits.
  *
- * @param detached - Whether to run the child in its own process group, so that it does not receive the terminal's
- * Ctrl-C.
+ * @param detached - Whether to run the child in its own process group. A detached child does not receive the
+ * terminal's Ctrl-C.
  */
 export function spawnBroker(
   args: readonly string[],
@@ -35,7 +35,7 @@ export async function stopBroker(child: ChildProcess): Promise<void> {
       resolve();
     });
   });
-  // SIGINT skips the leadership transfer, which is pointless when all brokers stop together.
+  // Use SIGINT to skip the leadership transfer. A transfer is unnecessary when all brokers stop together.
   child.kill('SIGINT');
   const timer = setTimeout(() => {
     child.kill('SIGKILL');

@@ -22,7 +22,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 /** The effective value of one setting and its source. */
 export interface Setting {
-  /** The flag name without the leading dashes, which is also the key in the config file. */
+  /** The flag name without the leading dashes. The config file uses the same name as the key. */
   readonly name: string;
   readonly value: string | number | boolean;
   readonly from: 'flag' | 'environment' | 'file' | 'default';
@@ -39,7 +39,10 @@ export interface GatheredSettings {
 
 const PREFIX = 'BELLWETHER_';
 
-/** Maximum edit distance at which an unknown environment variable is reported as a misspelled setting. */
+/**
+ * Maximum edit distance for typo detection. An unknown environment variable within this distance of a setting is
+ * reported as a misspelling.
+ */
 const EDIT_DISTANCE_MAX = 2;
 
 const keyOf = (setting: string): string => flagOf(setting).slice('--'.length);
@@ -51,8 +54,8 @@ const SETTING_OF = {
 } as const;
 
 /**
- * Defaults to display for the settings that the broker defaults internally, because the schema has no default for
- * them.
+ * Default values to display for settings that have no default in the schema. The broker applies these defaults
+ * internally.
  */
 const BROKER_DEFAULTS: Values = {
   retentionCheckMs: LIMITS.retentionCheckMs,
@@ -60,14 +63,14 @@ const BROKER_DEFAULTS: Values = {
   featureLevelDelayMs: LIMITS.featureLevelDelayMs,
 };
 
-/** Settings that the config file may specify as an array. */
+/** Settings that accept an array in the config file. */
 const LISTS = ['peers', 'admins', 'consoleHosts'];
 
 /**
  * Merges and validates the settings from all sources.
  *
- * @throws BellwetherError INVALID_REQUEST that names each invalid setting by its flag, environment variable or
- * config file key.
+ * @throws BellwetherError INVALID_REQUEST if any setting is invalid. The message names the flag, environment
+ * variable or config file key of each invalid setting.
  */
 export async function gatherSettings(flags: Values, environment: Environment): Promise<GatheredSettings> {
   const path = flags['config'] ?? environment[`${PREFIX}CONFIG`];

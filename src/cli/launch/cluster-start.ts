@@ -15,20 +15,20 @@ export interface Member {
 }
 
 export interface StartingCluster {
-  /** Returns the locally started brokers that are running and may be cluster members. */
+  /** Returns the local brokers that are still running and might be cluster members. */
   readonly members: () => readonly Member[];
   /** TLS options for clients. Omit to connect without TLS. */
   readonly tls?: TlsOptions | undefined;
-  /** Cancels the wait, which then throws the signal's reason. */
+  /** Signal that cancels the wait. A cancelled wait throws the signal's abort reason. */
   readonly aborted: AbortSignal;
   /** Timeout of each wait in milliseconds. */
   readonly timeoutMs: number;
 }
 
 /**
- * Waits until every local broker knows the controller and sees all other local brokers as alive, so that new topics
- * get their preferred leaders. A broker that was removed from the cluster exits and is then no longer waited for.
- * On timeout, returns the latest metadata if the cluster has a controller.
+ * Waits until every local broker knows the controller and sees all other local brokers as alive. This ensures that
+ * new topics get their preferred leaders. The wait ignores brokers that exit because they were removed from the
+ * cluster. On timeout, returns the latest metadata if the cluster has a controller.
  *
  * @throws BellwetherError NO_LEADER if no controller is elected before the timeout.
  */
@@ -58,8 +58,9 @@ export async function clusterStarted(starting: StartingCluster): Promise<Cluster
 }
 
 /**
- * Waits until every partition with a majority of its replicas online has a leader, and returns the metadata. A
- * timeout is not an error: the caller reports the leaderless partitions, and the others remain usable.
+ * Waits for partition leaders to be elected, and returns the metadata. Ignores partitions that do not have a quorum
+ * of replicas online. A timeout is not an error: the caller reports the leaderless partitions, and the other
+ * partitions remain usable.
  */
 export async function waitForPartitionLeaders(
   client: BellwetherClient,

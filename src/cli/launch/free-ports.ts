@@ -2,12 +2,12 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 
-/** Loopback address on which the child processes listen. */
+/** Loopback address that the child processes listen on. */
 export const HOST = '127.0.0.1';
 
 /**
- * The port range lies below the kernel's ephemeral range. Otherwise an outgoing connection could take a broker's
- * port while the broker restarts.
+ * Lowest port to try. All candidate ports are below the kernel's ephemeral port range, so an outgoing connection
+ * cannot take a broker's port while the broker restarts.
  */
 const PORT_MIN = 10_000;
 const PORT_MAX = 30_000;

@@ -9,7 +9,7 @@ import type { BrokerExit } from './broker-exit.js';
 import { spawnBroker, stopBroker } from './broker-process.js';
 
 /**
- * Patterns in a broker's log that show that it is listening, is waiting to be added to the cluster, or is serving.
+ * Log patterns that identify a broker's startup state: listening, waiting to be added to the cluster, or serving.
  */
 const LISTENING = '"msg":"listening"';
 const KAFKA_ADDRESS = /"kafka":"([^"]+)"/;
@@ -23,17 +23,18 @@ const FAILED = 'bellwether: ';
 export interface LocalClusterOptions {
   /** Number of initial brokers, which are named n1, n2, ... */
   readonly brokerCount: number;
-  /** Numbers (K in nK) of the brokers that were added later and have a data directory under `data`. */
+  /**
+   * Numbers of the brokers that were added after the cluster was bootstrapped, such as 4 for n4. Includes only
+   * brokers that have a data directory under `data`.
+   */
   readonly addedBrokers: readonly number[];
   readonly host: string;
-  /**
-   * Client port of the first broker. For every kind of listener, each subsequent broker uses the next port number.
-   */
+  /** Client port of the first broker. For each listener type, the brokers use consecutive ports. */
   readonly clientPort: number;
   readonly peerPort: number;
-  /** Kafka port of the first broker. A broker uses the next free port if its own is in use. */
+  /** Kafka port of the first broker. If a broker's Kafka port is in use, the broker selects the next free port. */
   readonly kafkaPort: number;
-  /** HTTP port of the first broker, for probes, metrics and the console. */
+  /** HTTP port of the first broker, for health probes, metrics and the web console. */
   readonly httpPort: number;
   /** Parent directory of the brokers' data directories. */
   readonly data: string;
@@ -44,7 +45,7 @@ export interface LocalClusterOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Called for each line that a broker writes to stderr. */
   readonly onLine: (broker: string, line: string) => void;
-  /** Called when a broker exits without a call to `stop`. The broker has already been removed from `running`. */
+  /** Called when a broker exits and `stop` was not called. The broker has already been removed from `running`. */
   readonly onExit: (broker: LocalBroker, end: BrokerExit) => void;
 }
 
@@ -76,13 +77,13 @@ export interface LocalCluster {
   readonly consoleUrls: ReadonlyMap<string, string>;
   /** Resolves when every broker is listening or has exited. */
   readonly listening: Promise<void>;
-  /** Stops all brokers, and kills any that do not exit within the grace period. */
+  /** Stops all brokers. Kills any broker that does not exit within the grace period. */
   stop(): Promise<void>;
 }
 
 /**
- * Returns the numbers of the added brokers that have an initialized data directory in `data`. Only numbers above
- * `brokerCount` and up to `max` are considered.
+ * Finds the added brokers that have an initialized data directory in `data`, and returns their numbers. Checks the
+ * numbers from `brokerCount + 1` to `max`.
  */
 export async function findAddedBrokers(data: string, brokerCount: number, max: number): Promise<number[]> {
   const found = await Promise.all(
@@ -95,7 +96,7 @@ export async function findAddedBrokers(data: string, brokerCount: number, max: n
   return found.flat().sort((a, b) => a - b);
 }
 
-/** Returns the IDs of the initial brokers followed by those of the added brokers. */
+/** Returns the IDs of all local brokers: the initial brokers first, then the added brokers. */
 export function localNames(brokerCount: number, addedBrokers: readonly number[]): string[] {
   return [...Array.from({ length: brokerCount }, (_, i) => i + 1), ...addedBrokers].map(
     (number) => `n${number}`,
@@ -103,7 +104,8 @@ export function localNames(brokerCount: number, addedBrokers: readonly number[])
 }
 
 /**
- * Lists a directory. Returns an empty list if it is unreadable, because the broker that needs it reports the error.
+ * Lists a directory. Returns an empty list if the directory is unreadable, because the broker reports that error at
+ * startup.
  */
 function namesIn(directory: string): Promise<string[]> {
   return readdir(directory).catch(() => []);
@@ -149,8 +151,8 @@ export function startLocalCluster(options: LocalClusterOptions): LocalCluster {
     });
     children.set(id, child);
     const broker = { ...planned, pid: child.pid, isAdded };
-    // Use "close" and not "exit": it fires after stderr is fully read, so the broker's last error message is
-    // available.
+    // Listen for "close" instead of "exit". "close" fires after stderr is fully read, so the broker's last error
+    // message is available.
     child.once('close', (code, signal) => {
       ended.add(id);
       waiting.delete(id);
@@ -200,7 +202,10 @@ function plan(
   return { id, address, peerAddress, args };
 }
 
-/** Returns the brokers' log level. It must include "info", because `up` waits for the "listening" log line. */
+/**
+ * Returns the brokers' log level. Messages at level "info" must stay enabled, because `up` waits for the
+ * "listening" log line.
+ */
 function brokerLogLevel(env: LocalClusterOptions['env']): string {
   return logLevel(env) === 'debug' ? 'debug' : 'info';
 }

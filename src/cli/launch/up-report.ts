@@ -74,8 +74,8 @@ export function notices(state: UpState): string[] {
 }
 
 /**
- * Returns the notice for a broker that exited during startup. Returns undefined for a member that is down, which
- * `unavailableText` reports.
+ * Returns the notice for a broker that exited during startup. Returns undefined if the broker is a cluster member
+ * and is down, because `unavailableText` reports that case.
  */
 function startupExitText({ metadata }: UpState, id: string, end: BrokerExit): string | undefined {
   const member = metadata.brokers.find((broker) => broker.id === id);
@@ -110,8 +110,8 @@ function unavailableText({ cluster, metadata, members, ends }: UpState, id: stri
 }
 
 /**
- * Returns the `serve` arguments for a member that `up` did not start, with a placeholder for its unknown data
- * directory.
+ * Returns the `serve` arguments for a cluster member that `up` did not start. The member's data directory is
+ * unknown, so the arguments contain a placeholder.
  */
 function serveArgs(
   id: string,
@@ -138,7 +138,8 @@ function nextSteps(
   named: string | undefined,
 ): string {
   const address = running[0]?.address ?? '';
-  // On the default ports, commands need no --bootstrap and find the cluster even if one broker is down.
+  // If the cluster uses the default ports, omit --bootstrap. The default bootstrap list works even if one broker is
+  // down.
   const isDefault = running.length === 0 || DEFAULT_BOOTSTRAP.split(',')[0] === address;
   const bootstrap = isDefault ? '' : ` --bootstrap ${address}`;
   if (topics.length === 0)
@@ -149,7 +150,8 @@ function nextSteps(
   if (shown?.leader === undefined) return `Try next:\n  ${programName()} metadata${bootstrap}`;
   const { topic, partition, leader } = shown;
   const pid = running.find(({ id }) => id === leader)?.pid;
-  // Commands that run after the leader is killed must bootstrap from a different broker.
+  // The last suggested commands run after the user kills the leader, so they must bootstrap from a different
+  // broker.
   const left = running.find(({ id }) => id !== leader)?.address ?? address;
   const elsewhere = DEFAULT_BOOTSTRAP.split(',').includes(left) && isDefault ? '' : ` --bootstrap ${left}`;
   return [
@@ -164,9 +166,9 @@ function nextSteps(
 }
 
 /**
- * Returns the message for a broker that exited after startup, with the command to restart it. The message does not
- * mention the quorum, because `up` does not know the current membership or whether brokers started elsewhere are
- * running.
+ * Returns the message for a broker that exited after startup, including the command that restarts the broker. The
+ * message does not say whether a quorum remains, because `up` does not track membership changes or brokers that
+ * were started separately.
  */
 export function brokerExitText(
   broker: LocalBroker,
@@ -178,13 +180,13 @@ export function brokerExitText(
   const rest = running.length === 0 ? 'none' : running.map((each) => each.id).join(', ');
   return (
     `Broker ${id} exited (${end.status}). Local brokers still running: ${rest}.\n` +
-    'To start it again, run this in another terminal (Ctrl-C in this terminal will not stop it):\n' +
+    'To start it again, run this in another terminal (Ctrl-C in this terminal will not stop the restarted broker):\n' +
     `  ${programName()} ${args.join(' ')}`
   );
 }
 
 /**
- * Returns the error for the exit of the last local broker. Members that were started elsewhere may still be
+ * Returns the error to report when the last local broker exits. Brokers that were started separately may still be
  * running.
  */
 export function allBrokersExited(): BellwetherError {

@@ -1,7 +1,7 @@
 /**
- * Exports and imports a cluster as JSON lines: topics with their configs and records, committed offsets, users and
- * grants. Tokens are not exported, because they are not valid in another cluster and would be a security risk if
- * the export leaked.
+ * Exports and imports a cluster as JSON lines. An export contains topics, topic configs, records, committed
+ * offsets, users and grants. Tokens are not exported: they are not valid in another cluster, and a leaked export
+ * would expose them.
  */
 
 import { createInterface } from 'node:readline';
@@ -21,7 +21,7 @@ import { jsonBytes } from '../base/output.js';
 const VERSION = 1;
 /** Maximum number of records that an import passes to the producer in one call. */
 const IMPORT_BATCH_RECORDS = 1_000;
-/** Name prefix of internal topics, which are not exported. */
+/** Name prefix of internal topics. Internal topics are not exported. */
 const INTERNAL_TOPIC_PREFIX = '__';
 
 type JsonBytes = ReturnType<typeof jsonBytes>;
@@ -44,8 +44,8 @@ interface UserLine {
   readonly bytes_per_second: number;
 }
 /**
- * A committed offset. These lines precede the records so that an import can translate each offset as it reads the
- * records.
+ * An export line that holds a committed offset. Offset lines precede the records, so that an import can translate
+ * each offset while it reads the records.
  */
 interface OffsetLine extends PartitionRef {
   readonly kind: 'offset';
@@ -60,7 +60,7 @@ interface RecordLine extends PartitionRef {
   readonly value: JsonBytes;
   readonly headers?: readonly (readonly [string, JsonBytes])[];
 }
-/** The last line of an export. If it is missing, the export was truncated. */
+/** The last line of an export. A missing end line means that the export was truncated. */
 interface EndLine {
   readonly kind: 'end';
   readonly records: number;
@@ -141,11 +141,11 @@ function recordLine({ topic, partition }: PartitionRef, record: ReadableRecord):
 }
 
 /**
- * Restores an export. Its topics must not exist yet. Records get new offsets starting at 0, and committed offsets
- * are translated to point to the same records.
+ * Restores an export. The exported topics must not exist in the target cluster. Records get new offsets starting at
+ * 0, and committed offsets are translated to point to the same records.
  *
- * @throws BellwetherError INVALID_REQUEST if the input is not a complete export, or any error that the cluster
- * returns.
+ * @throws BellwetherError INVALID_REQUEST if the input is not a complete export. Errors from the cluster are also
+ * propagated.
  */
 export async function importCluster(
   client: BellwetherClient,
@@ -156,7 +156,7 @@ export async function importCluster(
   let number = 0;
   let last: Line | undefined;
   const lines = createInterface({ input: Readable.from(input), crlfDelay: Infinity });
-  // The loop below throws read errors. This listener prevents an unhandled error event after the loop exits.
+  // Read errors are thrown by the loop below. This listener prevents an unhandled error event after the loop exits.
   lines.on('error', () => undefined);
   for await (const text of lines) {
     number += 1;
@@ -196,8 +196,8 @@ class Importer {
   readonly #counts: Counts;
   readonly #producer: ReturnType<BellwetherClient['producer']>;
   /**
-   * Import state for each topic partition: the number of records imported so far, and the offsets to commit. `to`
-   * is the translated offset.
+   * Import state for each partition: the number of records imported so far and the offsets to commit. The `to`
+   * field is the translated offset.
    */
   readonly #partitions = new Map<
     string,

@@ -4,30 +4,30 @@ import { BellwetherError } from '../../errors/bellwether-error.js';
 /** Maximum number of lines in a batch. */
 export const BATCH_LINES_MAX = 5_000;
 
-/** Maximum size of a batch in bytes. A single longer line forms its own batch. */
+/** Maximum size of a batch in bytes. A line that exceeds this limit gets its own batch. */
 export const BATCH_BYTES_MAX = 256 * 1024;
 
 /**
  * Maximum line length in bytes: the broker's 1 MiB batch limit minus the 61-byte batch header and the record
- * overhead. The record fits regardless of how the line is split into key and value.
+ * overhead. A line of this length fits in a batch regardless of how it is split into key and value.
  */
 export const LINE_BYTES_MAX = 1_048_500;
 
-/** Time in milliseconds that a partial batch waits for more lines. */
+/** Linger time: how long a partial batch waits for more lines, in milliseconds. */
 const LINGER_MS = 20;
 
 const NEWLINE = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 
 /**
- * Yields non-empty batches of lines without their line endings. If the first line ends with CRLF, a trailing CR is
- * stripped from every line. A batch is yielded when it is full, when the input pauses and when the input ends.
- * Reads one chunk ahead.
+ * Yields non-empty batches of lines, with the line endings removed. If the first line ends with CRLF, a trailing CR
+ * is stripped from every line. A batch is yielded when it is full, when the input pauses, or when the input ends.
+ * The generator reads one chunk ahead.
  *
- * @param isInterrupted - Called at the end of the input. If it returns true, a final line without a line ending is
- * considered incomplete and is dropped.
- * @throws BellwetherError RECORD_BATCH_TOO_LARGE for a line longer than `LINE_BYTES_MAX`, after all earlier lines
- * have been yielded.
+ * @param isInterrupted - Called at the end of the input. If it returns true, an unterminated last line is dropped
+ * as incomplete.
+ * @throws BellwetherError RECORD_BATCH_TOO_LARGE if a line is longer than `LINE_BYTES_MAX`. All earlier lines are
+ * yielded first.
  */
 export async function* lineBatches(
   input: AsyncIterable<Uint8Array>,
@@ -65,16 +65,16 @@ export async function* lineBatches(
   }
 }
 
-/** Splits chunks into lines, buffering an incomplete line until its end arrives. */
+/** Splits chunks into lines. Buffers an incomplete line until its line ending arrives. */
 class LineSplitter {
-  /** The error for a line that is too long. Once it is set, no more lines are returned. */
+  /** Set when a line exceeds the length limit. No more lines are returned after that. */
   error: BellwetherError | undefined;
   #parts: Uint8Array[] = [];
   #sizeBytes = 0;
   #lineNumber = 1;
   #endsWithReturn: boolean | undefined;
 
-  /** Yields the lines that `chunk` completes. */
+  /** Yields each line that ends in `chunk`. */
   *lines(chunk: Uint8Array): Generator<Uint8Array, void> {
     let start = 0;
     for (;;) {
@@ -115,7 +115,8 @@ class LineSplitter {
 }
 
 /**
- * Starts reading the next chunk. Suppresses the unhandled rejection, because the caller may await the result later.
+ * Starts reading the next chunk. Marks the promise as handled, because a read error can occur before the caller
+ * awaits it.
  */
 function nextChunk(chunks: AsyncIterator<Uint8Array>): Promise<IteratorResult<Uint8Array>> {
   const chunk = chunks.next();

@@ -1,6 +1,6 @@
 /**
- * Builds the OFFSET_OUT_OF_RANGE error for an offset given on the command line, with the same metadata as the
- * broker's.
+ * Builds the OFFSET_OUT_OF_RANGE error for an offset given on the command line. The error has the same metadata as
+ * the broker's error.
  */
 import type { PartitionRef } from '../../client/index.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';

@@ -1,19 +1,19 @@
 /**
- * Reads several partitions concurrently and delivers their records one batch at a time, in order within each
- * partition.
+ * Reads several partitions concurrently and delivers their records one batch at a time. Record order is preserved
+ * within each partition.
  */
 import type { BellwetherClient, ConsumedRecord, PartitionRef } from '../../client/index.js';
 import { FETCH_RECORDS_MAX } from '../../base/limits.js';
 
 /**
- * Maximum number of concurrent fetches. Each holds one response of up to 1 MiB before decompression, or a single
- * larger batch.
+ * Maximum number of concurrent fetches. Each fetch buffers one response of up to 1 MiB before decompression, or a
+ * single batch if that batch is larger.
  */
 const READERS_MAX = 16;
 
 /**
- * Maximum time in milliseconds that a fetch waits for records. `WAIT_SHARED_MS` applies if there are more
- * partitions than readers.
+ * Long-poll timeout of a fetch in milliseconds. If there are more partitions than readers, `WAIT_SHARED_MS` is used
+ * instead.
  */
 const WAIT_MS = 1_000;
 const WAIT_SHARED_MS = 50;
@@ -23,7 +23,7 @@ export interface PartitionCursor {
   readonly ref: PartitionRef;
   /** Next offset to read. */
   position: number;
-  /** Offset at which to stop (exclusive). Undefined to read indefinitely. */
+  /** End offset (exclusive). If undefined, the partition is read indefinitely. */
   readonly end: number | undefined;
 }
 
@@ -41,8 +41,8 @@ export interface ReadersOptions {
 }
 
 /**
- * Reads the partitions until all have reached their end offsets or no more records are wanted. If `signal` is
- * aborted, resolves after the fetches in flight return. Rejects with the first error.
+ * Reads the partitions until every partition has reached its end offset or the record limit is reached. If `signal`
+ * is aborted, resolves after the in-flight fetches return. Rejects with the first error.
  */
 export async function readPartitions(options: ReadersOptions): Promise<void> {
   const { cursors, signal, wanted } = options;
@@ -83,8 +83,8 @@ async function readOnce(
     return;
   }
   await enqueue(async () => {
-    // While this batch was queued, the read may have been aborted or other partitions may have reached the record
-    // limit.
+    // Check again: while this batch was queued, the read may have been aborted or the record limit may have been
+    // reached.
     if (signal.aborted) return;
     const taken = records.filter(({ offset }) => offset < end).slice(0, wanted());
     await onRecords(ref.partition, taken);

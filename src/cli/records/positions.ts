@@ -4,7 +4,7 @@ import type { BellwetherClient, PartitionRef } from '../../client/index.js';
 import { timestampPosition, type TimestampPosition } from '../base/arguments.js';
 import { offsetOutOfRange } from './offset-error.js';
 
-/** A start position. `last` counts back from the end of each partition. */
+/** A start position. The `last` variant selects the last N records of each partition. */
 export type Position =
   | 'beginning'
   | 'end'
@@ -31,7 +31,7 @@ export function positionFlag(text: string): Position {
 /** The range of offsets to read from a partition. */
 export interface OffsetRange {
   readonly start: number;
-  /** The high watermark when the range was resolved (exclusive). */
+  /** End offset (exclusive): the high watermark at the time the range was resolved. */
   readonly end: number;
 }
 

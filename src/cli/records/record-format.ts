@@ -1,9 +1,9 @@
-/** Compiles the kcat format strings of `consume --format` into functions that format a record as bytes. */
+/** Compiles a kcat format string from `consume --format` into a function that formats a record as bytes. */
 import { InvalidArgumentError } from 'commander';
 import type { ConsumedRecord } from '../../client/index.js';
 import { escapedBytes } from './escapes.js';
 
-/** A record with its topic and partition, as input to a format. */
+/** Input of a record formatter: the record, its topic and its partition. */
 export interface FormatInput {
   readonly topic: string;
   readonly partition: number;

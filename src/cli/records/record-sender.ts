@@ -1,6 +1,6 @@
 /**
- * Sends records to one topic through the SDK producer, with a bounded number in flight. Counts the outcome of every
- * record so that `produce` reports exact totals even after a failure.
+ * Sends records to one topic through the SDK producer, and limits the number of in-flight sends. Counts the outcome
+ * of every record, so that `produce` reports exact totals even after a failure.
  */
 import type {
   BellwetherClient,
@@ -11,9 +11,9 @@ import type {
 import type { SettledRange } from '../../client/index.js';
 
 /**
- * Maximum number of `send` calls in flight. `lineBatches` yields at most 256 KiB, or one line of up to 1 MiB, per
- * call. The calls therefore always fit in the producer's buffer, so none can block on buffer space and be overtaken
- * by a later one.
+ * Maximum number of in-flight `send` calls. Each call carries at most 256 KiB, or a single line of up to 1 MiB (see
+ * `lineBatches`). All in-flight calls therefore fit in the producer's buffer. This preserves record order, because
+ * no call blocks on buffer space.
  */
 const IN_FLIGHT_SENDS_MAX = 16;
 
@@ -30,7 +30,7 @@ export interface Tally {
 export class RecordSender {
   /** Summaries of the appended records, by partition number. */
   readonly tallies = new Map<number, Tally>();
-  /** Record counts by outcome, and the total key and value bytes of the appended records. */
+  /** Record counts by outcome. `appendedBytes` is the total size of the appended keys and values. */
   readonly counts = { appended: 0, appendedBytes: 0, unknown: 0, notApplied: 0 };
   /** Resolves when the first record fails. */
   readonly failed: Promise<void>;
@@ -48,8 +48,9 @@ export class RecordSender {
   }
 
   /**
-   * Sends records to one partition, in order after earlier calls. Resolves when fewer than `IN_FLIGHT_SENDS_MAX`
-   * calls are in flight. After a failure, records are no longer sent and are counted as not appended.
+   * Sends records to one partition, preserving the order of calls. Applies backpressure: resolves when fewer than
+   * `IN_FLIGHT_SENDS_MAX` calls are in flight. After a failure, new records are not sent and are counted as not
+   * appended.
    */
   async send(partition: number, records: readonly OutgoingRecord[]): Promise<void> {
     if (this.failure !== undefined) {
@@ -62,7 +63,7 @@ export class RecordSender {
       this.#inFlight.delete(sent);
     });
     this.#inFlight.add(sent);
-    sent.catch(() => undefined); // A rejection is handled below or in `end`.
+    sent.catch(() => undefined); // A rejected send is handled below or in `end`.
     while (this.#inFlight.size >= IN_FLIGHT_SENDS_MAX) await Promise.race(this.#inFlight);
   }
 

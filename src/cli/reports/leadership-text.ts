@@ -1,7 +1,4 @@
-/**
- * Human-readable descriptions of leader changes and of a replica's eligibility to lead. Used by the CLI and the
- * console.
- */
+/** Formats leader changes and replica eligibility as human-readable text. Used by the CLI and the web console. */
 import type {
   LeadershipCause,
   LeadershipChange,
@@ -14,7 +11,7 @@ import type {
 const SECONDS_FROM_MS = 10_000;
 
 /**
- * Returns a short label for a cause, such as "connection lost". A cause that this release does not recognize is
+ * Returns a short label for the cause of a leader change, such as "connection lost". An unrecognized cause is
  * returned unchanged.
  */
 export function causeLabel(cause: LeadershipCause): string {
@@ -40,13 +37,16 @@ export function changeSentence(change: LeadershipChange): string {
   return `${head}, ${figure}: ${[causeClause(change), ...phases(change, timeline)].join('; ')}`;
 }
 
-/** Describes the new leader's first acknowledged write, which is reported after the leader change itself. */
+/**
+ * Describes the new leader's first acknowledged write. The broker reports this write in a later update to the
+ * leader change.
+ */
 export function firstWriteSentence({ topic, partition, leader, term, timeline }: LeadershipChange): string {
   const first = duration(timeline?.firstWriteMs ?? 0);
   return `${topic}/${partition}: ${leader}, term ${term}: first write acknowledged ${first} after the first commit`;
 }
 
-/** Describes a replica's role, its lag and any obstacles to its becoming the leader. */
+/** Describes a replica's role and lag, and any reasons why the replica cannot become the leader. */
 export function describeReplica(standing: ReplicaStanding, preferredLeader: string): string {
   const { broker, leads, obstacles, lagEntries } = standing;
   const preferred = broker === preferredLeader ? ['preferred'] : [];
@@ -106,7 +106,10 @@ export function causeText(cause: LeadershipCause, leader: string, old: string): 
   }
 }
 
-/** Describes the phases after failure detection. Each duration is measured from the end of the previous phase. */
+/**
+ * Describes the failover phases that follow failure detection. Each duration is measured from the end of the
+ * previous phase.
+ */
 function phases(change: LeadershipChange, timeline: LeadershipTimeline): string[] {
   const { electMs, commitMs, blockedMs, firstWriteMs } = timeline;
   const ordered = blockedMs === undefined ? 'later' : 'after the transfer request';
@@ -120,7 +123,8 @@ function phases(change: LeadershipChange, timeline: LeadershipTimeline): string[
 }
 
 /**
- * Returns a remark on how many terms were skipped without an established leader, for example after a split vote.
+ * Returns a note with the number of terms that ended without an established leader, for example because of a split
+ * vote.
  */
 function describeSkippedTerms({ term, previousTerm }: LeadershipChange): string {
   const count = previousTerm === 0 ? 0 : term - previousTerm - 1;

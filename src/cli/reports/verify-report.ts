@@ -24,7 +24,7 @@ export function verdictReport(verdict: Verdict): Report {
   const counted = Object.entries(faults).map(([fault, count]) => `${fault} ${count}`);
   const facts = { ...row, faults: counted, unreadable, brokers_down };
   const sections: Section[] = [
-    // Give each field its own section, so that tab-separated output has one labelled line per field instead of one
+    // Put each field in its own section. Tab-separated output then has one labelled line per field instead of one
     // wide row.
     ...Object.entries(facts).map(([name, value]) => ({ name, head: [name], rows: [[value]] })),
     {

@@ -22,7 +22,7 @@ import { createUserAdmin } from './user-admin.js';
 /** Number of topics to request per ListTopics page. */
 const PAGE_SIZE = 10_000;
 
-/** Maximum number of ListTopics pages to read, which allows one million topics. */
+/** Maximum number of ListTopics pages to read. This limits the listing to one million topics. */
 const PAGES_MAX = 100;
 
 /** Creates the admin client. Topic creation and deletion are not retried if their outcome is unknown. */
@@ -30,7 +30,7 @@ export function createAdmin(session: Session): Admin {
   return {
     async createTopic(topic, options) {
       checkString('topic', topic);
-      const { partitions = 0, replicationFactor = 0, config = {} } = options ?? {}; // 0 selects the broker's default.
+      const { partitions = 0, replicationFactor = 0, config = {} } = options ?? {}; // A value of 0 selects the broker's default.
       const wireConfig = toWireConfig('config', config);
       checkedOption('partitions', partitions, 0, INT32_MAX);
       checkedOption('replicationFactor', replicationFactor, 0, INT32_MAX);
@@ -81,7 +81,7 @@ export function createAdmin(session: Session): Admin {
   };
 }
 
-/** Lists all topics by reading every page. The call's timeout covers all pages together. */
+/** Lists all topics by reading every page. The call's timeout applies to the whole listing. */
 export async function listTopics(
   session: Session,
   options: CallOptions | undefined,
@@ -108,8 +108,9 @@ export async function listTopics(
 }
 
 /**
- * Transfers leadership to `options.target` or the most suitable follower. A request with an unknown outcome is
- * retried only if it has a target or an expected term, because otherwise a retry could move leadership twice.
+ * Transfers leadership to `options.target`, or by default to the most suitable follower. After an unknown outcome,
+ * the request is retried only if it specifies a target or an expected term. Otherwise a retry could move leadership
+ * twice.
  */
 async function transferLeadership(
   session: Session,

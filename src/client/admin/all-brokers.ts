@@ -1,6 +1,6 @@
 /**
- * Admin client calls that query every broker and merge the responses, because each broker reports only on the
- * partitions that it leads.
+ * Admin client calls that query every broker and merge the responses. Each broker reports only the partitions that
+ * it leads.
  */
 import { AdminServiceService } from '../../../gen/bellwether/v1/admin_service.js';
 import {
@@ -40,7 +40,8 @@ export async function listGroups(
     const known = groups.get(group);
     groups.set(group, {
       group,
-      // Only the group coordinator reports a state. A group that has never had members has none.
+      // Only the group coordinator reports the group state. If the group has never had members, no broker reports a
+      // state.
       state: state || (known?.state ?? 'Empty'),
       memberCount: (known?.memberCount ?? 0) + memberCount,
       partitionCount: (known?.partitionCount ?? 0) + partitionCount,
@@ -100,7 +101,7 @@ export async function describeLogs(
   const responses = await queryAllBrokers(session, options, 'describeLogs', (call) =>
     call(AdminServiceService.describeLogs, { topic }),
   );
-  // A stale leader can also report the partition, so the response with the highest term wins.
+  // A stale leader can also report the partition, so use the response with the highest term.
   const logs = responses.flatMap((response) => response.logs).sort((a, b) => a.term - b.term);
   const byPartition = new Map(logs.map((log) => [log.partition, log]));
   return [...byPartition.values()]
@@ -116,7 +117,8 @@ type BrokerCall = <Request, Response>(
 ) => Promise<Response>;
 
 /**
- * Runs `work` against all live brokers concurrently. If one fails with a retriable error, retries on all brokers.
+ * Runs `work` against all live brokers concurrently. If any broker returns a retriable error, retries on all
+ * brokers.
  */
 export async function queryAllBrokers<Result>(
   session: Session,

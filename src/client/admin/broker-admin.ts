@@ -63,8 +63,8 @@ export function createBrokerAdmin(session: Session): BrokerAdmin {
 }
 
 /**
- * Creates the admin calls for replicas. A cancellation with an unknown outcome is not retried, because the retry
- * could cancel a later reassignment.
+ * Creates the admin calls for replicas. Cancelling a reassignment is not retried after an unknown outcome, because
+ * the retry could cancel a later reassignment.
  */
 export function createReplicaAdmin(session: Session): ReplicaAdmin {
   return {
@@ -113,8 +113,8 @@ export function createReplicaAdmin(session: Session): ReplicaAdmin {
 }
 
 /**
- * Deletes the records before an offset. A 'latest' request with an unknown outcome is not retried, because the
- * retry could delete newer records.
+ * Deletes the records before an offset. If the offset is 'latest', the request is not retried after an unknown
+ * outcome, because the retry could delete newer records.
  */
 async function deleteRecords(
   session: Session,

@@ -16,7 +16,7 @@ import type {
   TopicDescription,
 } from '../types/topic-config.js';
 
-/** Lowest valid config value, which means unlimited. */
+/** Config value that means unlimited. It is the lowest valid value. */
 const NO_LIMIT = -1;
 
 /** Returns the partitions and configs of a topic. */

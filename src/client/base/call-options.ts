@@ -3,7 +3,7 @@ import { BellwetherError } from '../../errors/bellwether-error.js';
 import { checkNames, formatValue } from './checked-option.js';
 import type { CallOptions } from '../types/base.js';
 
-/** Call timeout in milliseconds if neither the call nor the client sets one. */
+/** Default call timeout in milliseconds. Used if no timeout is set on the call or the client. */
 export const TIMEOUT_DEFAULT_MS = 10_000;
 
 /** Maximum call timeout in milliseconds (1 hour). */

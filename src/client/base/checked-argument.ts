@@ -1,7 +1,4 @@
-/**
- * Runtime validation of SDK method arguments. It reports type errors to JavaScript callers before a request is
- * sent.
- */
+/** Runtime validation of SDK method arguments. JavaScript callers get type errors before a request is sent. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { checkedOption, isObject, formatValue } from './checked-option.js';
 import type { PartitionRef } from '../types/base.js';

@@ -47,7 +47,7 @@ export function checkNames<Options extends object>(
   throw new BellwetherError('INVALID_REQUEST', message, { metadata: { field: unknown, allowed } });
 }
 
-/** Returns whether `value` is an object other than null, an array or a typed array. */
+/** Returns whether `value` is an object. Returns false for null, arrays and typed arrays. */
 export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
   const isList = Array.isArray(value) || ArrayBuffer.isView(value);
   return typeof value === 'object' && value !== null && !isList;

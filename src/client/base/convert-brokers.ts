@@ -48,7 +48,10 @@ export function toBrokerDescriptions({
   }));
 }
 
-/** Returns the reported feature level, or the first level if the broker runs version 0.1.0 and reports none. */
+/**
+ * Returns the feature level that a broker reported. Brokers that run version 0.1.0 report no level and are treated
+ * as level 1.
+ */
 export function knownLevel(level: number): number {
   return Math.max(level, FEATURE_LEVEL_FIRST);
 }

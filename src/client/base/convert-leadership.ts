@@ -53,8 +53,8 @@ const OBSTACLES: Readonly<Record<number, LeadershipObstacle>> = {
 };
 
 /**
- * Failover outcomes by wire value. An unrecognized outcome maps to MOVED, because the response names the leader in
- * any case.
+ * Failover outcomes by wire value. An unrecognized outcome maps to MOVED. This is safe because every response
+ * contains the current leader.
  */
 const OUTCOMES: Readonly<Record<number, FailoverResult['outcome']>> = {
   [FailoverOutcome.ALREADY_MOVED]: 'ALREADY_MOVED',
@@ -131,7 +131,7 @@ function toTimeline(wire: WireTimeline): LeadershipTimeline {
   return { detectMs, electMs, commitMs, totalMs, blockedMs, firstWriteMs };
 }
 
-/** Converts an empty protobuf string, which means "not set", to undefined. */
+/** Converts an empty string to undefined. In protobuf, an empty string means "not set". */
 function unlessEmpty(text: string): string | undefined {
   return text === '' ? undefined : text;
 }

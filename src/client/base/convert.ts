@@ -67,8 +67,8 @@ export function toDescription(response: DescribeClusterResponse): ClusterDescrip
 /**
  * Converts an acks setting to its wire value.
  *
- * @throws BellwetherError INVALID_REQUEST for an invalid value. Treating it as 0 would acknowledge records that can
- * be lost.
+ * @throws BellwetherError INVALID_REQUEST if the value is invalid. Falling back to acks 0 would risk losing
+ * acknowledged records.
  */
 export function toWireAcks(acks: Acks): WireAcks {
   checkedChoice<Acks>('acks', acks, [0, 1, 'all']);
@@ -76,7 +76,7 @@ export function toWireAcks(acks: Acks): WireAcks {
   return acks === 1 ? WireAcks.LEADER : WireAcks.NONE;
 }
 
-/** Converts an empty protobuf string, which means "not set", to undefined. */
+/** Converts an empty string to undefined. In protobuf, an empty string means "not set". */
 function unlessEmpty(text: string): string | undefined {
   return text === '' ? undefined : text;
 }

@@ -1,7 +1,7 @@
 /** Cancellation scopes. In-flight operations register with a scope so that `close()` cancels them immediately. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 
-/** Cancellation scope of a client, or of one of its producers, consumers or watches. */
+/** Cancellation scope of a client, producer, consumer or watch. */
 export class Lifetime {
   readonly #cancels = new Set<() => void>();
   #closed = false;
@@ -15,13 +15,13 @@ export class Lifetime {
     if (this.#closed) throw closedError();
   }
 
-  /** Registers `cancel` to run when this scope closes. Returns a function that unregisters it. */
+  /** Registers `cancel` to run when this scope closes. Returns a function that unregisters the callback. */
   onClose(cancel: () => void): () => void {
     this.#cancels.add(cancel);
     return () => this.#cancels.delete(cancel);
   }
 
-  /** Creates a child scope that also closes when this scope closes or `signal` is aborted. */
+  /** Creates a child scope. The child closes when this scope closes or `signal` is aborted. */
   within(signal: AbortSignal | undefined): Lifetime {
     const child = new Lifetime();
     const end = (): void => child.close();
@@ -38,7 +38,7 @@ export class Lifetime {
     return child;
   }
 
-  /** Returns a promise that settles with `work`, or rejects with CLIENT_CLOSED if this scope closes first. */
+  /** Returns the result of `work`. Rejects with CLIENT_CLOSED if this scope closes before `work` settles. */
   whileOpen<Result>(work: Promise<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       const unregister = this.onClose(() => reject(closedError()));
@@ -46,7 +46,7 @@ export class Lifetime {
     });
   }
 
-  /** Resolves after `pauseMs`, or as soon as this scope closes. Clears its timer in both cases. */
+  /** Resolves after `pauseMs`, or earlier if this scope closes. The timer is always cleared. */
   sleep(pauseMs: number): Promise<void> {
     if (this.#closed) return Promise.resolve();
     return new Promise((resolve) => {
@@ -88,8 +88,8 @@ export class Lifetime {
 }
 
 /**
- * Abort callbacks by signal. They share one event listener, because Node warns of a leak if a signal has more than
- * ten.
+ * Abort callbacks by signal. All callbacks of a signal share one event listener, because Node emits
+ * MaxListenersExceededWarning if a signal has more than ten listeners.
  */
 const abortListeners = new WeakMap<AbortSignal, AbortListener>();
 

@@ -1,7 +1,7 @@
 /**
- * Fetches committed records from a partition. Brokers validate every batch when it is produced, including
- * compressed batches, and by default decompress snappy and LZ4 batches for gRPC clients. This call sets `anyCodec`
- * to receive the batches as they are stored, and decompresses them in the client.
+ * Fetches committed records from a partition. Brokers validate every produced batch, including compressed batches.
+ * By default, brokers decompress snappy and LZ4 batches for gRPC clients. This call sets `anyCodec` to receive the
+ * batches in their stored form, and decompresses them in the client.
  */
 import { FetchFormat, LogServiceService } from '../../../gen/bellwether/v1/log_service.js';
 import type { FetchResponse } from '../../../gen/bellwether/v1/log_service.js';
@@ -28,13 +28,16 @@ const OPTIONS = {
   allowFollower: true,
 } as const;
 
-/** Part of an attempt's timeout that a long poll reserves for the network round trip, in milliseconds. */
+/**
+ * Time in milliseconds reserved for the network round trip of a long poll. It is subtracted from the attempt's
+ * timeout.
+ */
 const RESPONSE_MARGIN_MS = 250;
 
 /**
- * Fetches records starting at `offset`. The long poll expires before the attempt does, so an idle partition returns
- * an empty result instead of a timeout. If no leader is known, any replica can serve the records that it knows to
- * be committed.
+ * Fetches records starting at `offset`. The long-poll timeout is shorter than the attempt timeout, so an idle
+ * partition returns an empty result instead of a timeout error. If no leader is known, any replica can serve the
+ * records below its own high watermark.
  */
 export async function fetch(
   session: Session,
@@ -87,10 +90,11 @@ export async function fetch(
 }
 
 /**
- * Decodes up to `maxRecords` records starting at `offset`, plus the rest of the last batch if `wholeBatches` is
- * set. If a batch cannot be decoded, returns the records before it, and throws only if there are none.
+ * Decodes up to `maxRecords` records starting at `offset`. If `wholeBatches` is set, also decodes the rest of the
+ * last batch. If a batch cannot be decoded, returns the records that precede that batch.
  *
- * @throws BellwetherError CORRUPT_RECORD_BATCH, UNSUPPORTED_RECORD_BATCH
+ * @throws BellwetherError CORRUPT_RECORD_BATCH or UNSUPPORTED_RECORD_BATCH if a batch cannot be decoded and no
+ * records precede it.
  */
 function toFetchResult(
   ref: PartitionRef,

@@ -5,8 +5,8 @@ import type { CallOptions } from '../types/types.js';
 import type { ProducerIdentity } from '../types/producer.js';
 
 /**
- * Returns a unique producer ID and its epoch. Retrying after an unknown outcome is safe, because an unused ID costs
- * nothing.
+ * Returns a unique producer ID and its epoch. Retrying after an unknown outcome is safe, because an unused producer
+ * ID is harmless.
  */
 export async function initProducer(
   session: Session,

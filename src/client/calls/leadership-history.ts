@@ -12,7 +12,7 @@ import type { CallOptions, PartitionRef } from '../types/types.js';
 import { INT32_MAX } from '../../base/limits.js';
 
 /**
- * Timeout for the follow-up request to the leader, in milliseconds. If it expires, the first broker's response is
+ * Timeout for the follow-up request to the leader, in milliseconds. On timeout, the first broker's response is
  * used.
  */
 const LEADER_RESPONSE_TIMEOUT_MS = 1000;
@@ -49,8 +49,9 @@ export async function listFailovers(
 /**
  * Explains the leadership of a partition. Prefers the leader's response, because only the leader knows replica lag.
  *
- * The first request goes to the cached leader or to any broker, which responds from memory. A leader lookup would
- * block until an election finished, but this call must also work for a partition that has no leader.
+ * The first request goes to the cached leader, or to any broker if no leader is cached. That broker responds from
+ * its in-memory state. The call performs no leader lookup, because a lookup blocks during an election and this call
+ * must work for a leaderless partition.
  */
 export async function explainLeader(
   session: Session,
@@ -63,7 +64,7 @@ export async function explainLeader(
   const isFromLeader = response.replicas.some(({ lagEntries }) => lagEntries !== undefined);
   const remainingMs = Math.min(LEADER_RESPONSE_TIMEOUT_MS, Math.floor(deadlineMs - performance.now()));
   if (response.leader === '' || isFromLeader || remainingMs < 1) return toExplanation(response);
-  session.cache.invalidate(ref); // The broker that responded is not the leader, so any cached entry is stale.
+  session.cache.invalidate(ref); // The responding broker is not the leader, so the leader cache entry, if any, is stale.
   const leaderResponse = explain(session, ref, session.leaderOf(ref), { timeoutMs: remainingMs });
   return toExplanation(await leaderResponse.catch(() => response));
 }

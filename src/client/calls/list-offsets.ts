@@ -8,8 +8,8 @@ import type { CallOptions, ListedOffset, OffsetPosition, PartitionRef } from '..
 const POSITIONS = { earliest: WirePosition.EARLIEST, latest: WirePosition.LATEST } as const;
 
 /**
- * Queries the partition leader. Except for 'earliest', the result is linearizable, because a quorum first confirms
- * the leader.
+ * Queries the partition leader. Lookups of 'latest' and of timestamps are linearizable reads: a quorum confirms the
+ * leader before it responds (ReadIndex).
  */
 export async function listOffsets(
   session: Session,

@@ -13,7 +13,8 @@ import { INT32_MAX } from '../../base/limits.js';
 const PARTITIONS_PER_REQUEST_MAX = 1_000;
 
 /**
- * Commits offsets. A normal commit is idempotent because the last write wins. A generation claim is not idempotent.
+ * Commits offsets. A normal commit is idempotent because the last write wins. A commit that claims a group
+ * generation is not idempotent.
  */
 export async function commitOffsets(
   session: Session,
@@ -106,8 +107,9 @@ export async function storedOffsets(
 }
 
 /**
- * Deletes a consumer group's committed offsets for one topic or for all topics, and returns them. Fetches the
- * offsets first so that it writes only to partitions that have one, which are usually few.
+ * Deletes a consumer group's committed offsets for one topic or for all topics, and returns the deleted offsets.
+ * Fetches the offsets first, so that delete requests go only to the partitions that have a committed offset.
+ * Usually few partitions do.
  */
 export async function deleteGroup(
   session: Session,
@@ -133,7 +135,10 @@ export async function deleteGroup(
   return stored;
 }
 
-/** Routes to the cached leader of the first partition, to avoid a forwarding hop. Falls back to any broker. */
+/**
+ * Routes the request to the cached leader of the first partition, to avoid a forwarding hop. Falls back to any
+ * broker.
+ */
 function routeTo(session: Session, [first]: readonly PartitionRef[]): Route {
   return first === undefined ? session.anyBroker() : session.leaderOf(first, 'any');
 }

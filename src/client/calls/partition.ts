@@ -16,16 +16,16 @@ import type { PartitionLeaderOptions, PartitionRef } from '../types/types.js';
 import { INT32_MAX } from '../../base/limits.js';
 
 /**
- * Expected duration of a failover in addition to `maxBlockMs`, in milliseconds. It allows for one or two elections.
+ * Expected duration of a failover in milliseconds, excluding `maxBlockMs`. Long enough for one or two elections.
  */
 export const FAILOVER_EXPECTED_MS = 2000;
 
-/** Default for `maxBlockMs`, the time for which a leadership transfer can block writes. */
+/** Default for `maxBlockMs`, the maximum time that a leadership transfer can block writes. */
 export const MAX_BLOCK_DEFAULT_MS = 1000;
 
 /**
- * Looks up the leader of a partition on any broker, or on the leader itself for a linearizable read. Waits if an
- * election is in progress.
+ * Looks up the leader of a partition. Any broker can serve the lookup, but a linearizable read goes to the leader.
+ * Waits if an election is in progress.
  */
 export async function partitionLeader(
   session: Session,
@@ -76,7 +76,9 @@ export function checkTransferOptions({
   checkedChoice('dryRun', dryRun, [true, false]);
 }
 
-/** Moves leadership away from `failedLeader`. Sends the request to a different broker if one is known. */
+/**
+ * Moves leadership away from `failedLeader`. Sends the request to a broker other than `failedLeader` if possible.
+ */
 export async function partitionFailover(
   session: Session,
   request: FailoverRequest,
@@ -96,14 +98,14 @@ export async function partitionFailover(
     options,
   });
   const result = toFailover(response);
-  if (result.outcome === 'WOULD_MOVE') return result; // A dry run leaves the cached leader valid.
+  if (result.outcome === 'WOULD_MOVE') return result; // A dry run does not change the leader, so keep the leader cache as it is.
   const address = session.directory.addressOf(response.newLeader);
   if (address === undefined) session.cache.invalidate(request);
   else session.cache.updateIfNewer(request, { address, term: response.newTerm });
   return result;
 }
 
-/** Fetches cluster metadata, and updates the client's broker list and leader cache from it. */
+/** Fetches cluster metadata. Also updates the client's broker list and leader cache. */
 export async function metadata(
   session: Session,
   topics: readonly string[],

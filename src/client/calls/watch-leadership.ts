@@ -13,20 +13,20 @@ import { WatchProgress } from './watch-progress.js';
 const OPTIONS = { topics: true, afterSequence: true, onStart: true, signal: true, timeoutMs: true } as const;
 
 /**
- * Yields every leader change in history order. The watch starts on the first call to `next()`.
+ * Yields every leader change in sequence order. The watch starts on the first call to `next()`.
  *
- * Any broker can serve the watch. If that broker fails, the watch resumes on another broker after the last
+ * Any broker can serve the watch. If the serving broker fails, the watch resumes on another broker after the last
  * delivered change, without gaps or duplicates. A change can be delivered a second time, with the same sequence
- * number, when its `firstWriteMs` becomes known. Only this update can be missed while the watch reconnects. Changes
- * that the caller has not consumed remain in the broker's history.
+ * number, when its `firstWriteMs` becomes known. A reconnect can lose such an update, but never a change. Changes
+ * that the caller has not consumed remain in the broker's leadership history.
  *
  * The iteration completes without an error when `signal` is aborted or the client is closed. Exiting the loop
- * cancels the stream. To stop while a `next()` is pending, abort the signal, because `return()` waits for that
- * `next()`.
+ * cancels the stream. To stop the watch while a `next()` call is pending, abort the signal. Calling `return()`
+ * would wait for the pending call.
  *
  * @throws BellwetherError HISTORY_TRIMMED if the changes after `afterSequence` are no longer retained. Restart the
- * watch after `Number(error.metadata.trimmed_sequence)`, and use `listFailovers` for any earlier changes that
- * remain.
+ * watch after `Number(error.metadata.trimmed_sequence)`, and use `listFailovers` to read any earlier changes that
+ * are still retained.
  * @throws BellwetherError WATCH_TOO_SLOW if the caller fell so far behind that the next change is no longer
  * retained.
  * @throws BellwetherError UNKNOWN_TOPIC_OR_PARTITION if a topic does not exist when the watch starts or reconnects.
@@ -51,7 +51,7 @@ export async function* watchLeadership(
   }
 }
 
-/** Yields the changes from one stream, and opens a new stream whenever the current one fails. */
+/** Yields leader changes from a server stream. Opens a new stream whenever the current stream fails. */
 async function* changes(
   session: Session,
   lifetime: Lifetime,

@@ -1,12 +1,15 @@
 /**
- * Tracks the changes that a watch has delivered, so that it can resume on another broker without gaps or
- * duplicates.
+ * Tracks the leader changes that a watch has delivered, so that the watch can resume on another broker without gaps
+ * or duplicates.
  */
 import type { LeadershipChange as WireChange } from '../../../gen/bellwether/v1/leadership.js';
 import type { WatchLeadershipResponse } from '../../../gen/bellwether/v1/partition_service.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 
-/** Maximum number of changes that can await a `firstWriteMs` update. Updates for older changes are dropped. */
+/**
+ * Maximum number of delivered changes to track for a later `firstWriteMs` update. Updates for older changes are
+ * dropped.
+ */
 const AWAITED_FIRST_WRITES_MAX = 65_536;
 
 /** Position of one leadership watch, preserved across reconnects. */
@@ -39,11 +42,11 @@ export class WatchProgress {
   }
 
   /**
-   * Processes a stream message. Returns the change to deliver, or undefined if the message has none or is a
-   * duplicate.
+   * Processes a stream message and returns the change to deliver. Returns undefined if the message contains no
+   * change or is a duplicate.
    */
   take({ event }: WatchLeadershipResponse): WireChange | undefined {
-    if (event?.$case !== 'change') return undefined; // Ignore event types from newer brokers.
+    if (event?.$case !== 'change') return undefined; // Ignore unknown event types, which newer brokers may send.
     const change = event.value;
     const { sequence } = change;
     const hasFirstWrite = change.timeline?.firstWriteMs !== undefined;

@@ -1,14 +1,17 @@
-/** One attempt of a request to a partition leader. It can be aborted before its deadline if the leader changes. */
+/**
+ * One attempt of a request to a partition leader. The attempt can be aborted before its deadline if the leader
+ * changes.
+ */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { LeaderHint } from '../../errors/bellwether-error.js';
 import type { Effect } from './retry-policy.js';
 import type { PartitionRef } from '../types/types.js';
 
-/** Broker and partition to which an attempt is sent. */
+/** Destination broker and partition of an attempt. */
 export interface AttemptTarget {
   readonly ref: PartitionRef;
   readonly address: string;
-  /** Term in which the broker is believed to be the leader. Undefined for a leader lookup. */
+  /** Leader term of the destination broker, as known to the client. Undefined for a leader lookup. */
   readonly term: number | undefined;
 }
 
@@ -16,10 +19,13 @@ export interface AttemptTarget {
 export class Attempt {
   readonly target: AttemptTarget;
   readonly effect: Effect;
-  /** Time without a response after which other brokers are probed for a new leader, in milliseconds. */
+  /**
+   * Probe delay in milliseconds. If no response arrives within this time, the client probes other brokers for a new
+   * leader.
+   */
   readonly probeAfterMs: number;
   readonly startedMs: number;
-  /** Monotonic time at which a probe first found a newer leader while this attempt was still in flight. */
+  /** Monotonic timestamp of the first probe that found a newer leader while this attempt was in flight. */
   newerSinceMs: number | undefined;
   #newer: LeaderHint | undefined;
   #cancel: (() => void) | undefined;
@@ -39,13 +45,14 @@ export class Attempt {
     return this.#newer !== undefined;
   }
 
-  /** Sets the callback that cancels the attempt's current operation on abort. Replaces any previous callback. */
+  /** Sets the abort callback, which cancels the attempt's current operation. Replaces any previous callback. */
   onAbort(cancel: () => void): void {
     this.#cancel = cancel;
   }
 
   /**
-   * Returns whether the given leader supersedes the target, which requires a higher term and a different address.
+   * Returns whether the given leader supersedes the attempt's target. The leader must have a higher term and a
+   * different address.
    */
   isOutdatedBy({ address, term }: Pick<LeaderHint, 'address' | 'term'>): boolean {
     if (this.target.term === undefined) return true;
@@ -60,8 +67,8 @@ export class Attempt {
   }
 
   /**
-   * Returns the error for an aborted attempt, or undefined if it was not aborted. The outcome is UNKNOWN if the
-   * request was `sent`.
+   * Returns the error for an aborted attempt, or undefined if the attempt was not aborted. The error's outcome is
+   * UNKNOWN if `sent` is true.
    */
   abortError(sent: boolean): BellwetherError | undefined {
     const newer = this.#newer;

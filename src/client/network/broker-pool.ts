@@ -20,7 +20,8 @@ export class Connection {
   readonly client: Client;
   readonly resets = new ResetBudget();
   /**
-   * Whether the connection can accept no more calls. In-flight calls continue, and new calls need a new connection.
+   * Whether the connection has stopped accepting new calls. In-flight calls continue, and new calls need a new
+   * connection.
    */
   isExhausted = false;
   readonly #hasTls: boolean;
@@ -42,7 +43,8 @@ export class Connection {
   }
 
   /**
-   * Returns a hint to append to a connection error that suggests a TLS mismatch between the client and the broker.
+   * Returns a hint to append to a connection error. The hint points out a likely TLS mismatch between the client
+   * and the broker.
    */
   tlsHint(problem: string): string {
     if (problem.includes('wrong version number')) return '; this broker does not use TLS';
@@ -80,12 +82,12 @@ export class Connection {
   }
 }
 
-/** TLS settings and credentials with which a client connects to brokers. */
+/** TLS settings and credentials for a client's connections to brokers. */
 export interface ClientCredentials {
   /** TLS configuration. Undefined for plaintext connections. */
   readonly tls?: Pick<Tls, 'dial' | 'close'> | undefined;
   readonly token?: string | undefined;
-  /** User on whose behalf a broker forwards requests to other brokers. */
+  /** Name of the original user when a broker forwards that user's requests to another broker. */
   readonly onBehalfOf?: string | undefined;
 }
 
@@ -123,7 +125,10 @@ export class BrokerPool {
     return state === connectivityState.READY || state === connectivityState.CONNECTING;
   }
 
-  /** Returns the channel to `address`, creating it if necessary. Does not wait for it to connect. */
+  /**
+   * Returns the channel to `address`, creating the channel if necessary. Does not wait for the connection to be
+   * established.
+   */
   connection(address: string): Connection {
     const known = this.#connections.get(address);
     this.#connections.delete(address);
@@ -168,11 +173,11 @@ export class BrokerPool {
 }
 
 /**
- * Waits until the channel is ready, or is in a state in which gRPC fails a request immediately.
+ * Waits until the channel is ready or has failed. On a failed channel, gRPC rejects a request immediately.
  *
- * gRPC queues a request on a connecting channel for up to its full deadline, and the outcome is then unknown.
- * Waiting before sending keeps the outcome NOT_APPLIED for an unreachable broker, so that even a produce request
- * can be retried on another broker.
+ * While a channel is connecting, gRPC queues a request until its deadline. If the deadline expires, the outcome of
+ * the request is unknown. Waiting before sending lets the client report NOT_APPLIED for an unreachable broker, so
+ * even a produce request can be retried on another broker.
  *
  * @throws BellwetherError CONNECTION_FAILED if the channel does not connect within `timeoutMs`, or `attempt` is
  * aborted.
@@ -190,8 +195,9 @@ export async function awaitConnected(
     const state = channel.getConnectivityState(false);
     if (state === connectivityState.IDLE) channel.getConnectivityState(true);
     else if (state === connectivityState.READY) return;
-    // In TRANSIENT_FAILURE, gRPC fails the request immediately with the last connection error. If the deadline has
-    // passed, gRPC would report a timeout instead, which gives an unsent request an unknown outcome.
+    // In TRANSIENT_FAILURE, gRPC fails the request immediately with the last connection error. Check the deadline
+    // first: after the deadline, gRPC reports a timeout instead, and the unsent request would get an unknown
+    // outcome.
     else if (state !== connectivityState.CONNECTING && Date.now() < deadlineMs) return;
     const changed = await stateChanged(client, state, deadlineMs, attempt);
     const abortError = attempt?.abortError(false);
@@ -204,8 +210,7 @@ export async function awaitConnected(
 }
 
 /**
- * Resolves with whether the channel state changed before the deadline. Resolves with false early if `attempt` is
- * aborted.
+ * Waits for the channel state to change. Resolves with false if the deadline passes or `attempt` is aborted first.
  */
 function stateChanged(
   client: Client,

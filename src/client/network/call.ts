@@ -67,14 +67,14 @@ function send<Request, Response>(
 }
 
 /**
- * Returns the abort error if the call was cancelled by an abort. A broker error that raced with the abort takes
- * precedence.
+ * Returns the attempt's abort error if the abort cancelled the call. If a broker error arrived at the same time,
+ * the broker error takes precedence.
  */
 function abortErrorOf(attempt: Attempt | undefined, error: ServiceError | null): BellwetherError | undefined {
   return error?.code === status.CANCELLED ? attempt?.abortError(true) : undefined;
 }
 
-/** Creates the error for a request that was in flight when the client closed. Its outcome is unknown. */
+/** Creates the error for a request that was in flight when the client closed. The request's outcome is unknown. */
 function closedInFlightError(cause: unknown): BellwetherError {
   const message = 'the client was closed while the request was in flight';
   return new BellwetherError('CONNECTION_LOST', message, { cause });
@@ -82,7 +82,7 @@ function closedInFlightError(cause: unknown): BellwetherError {
 
 /**
  * Adds the broker address to a connection-level error. Also marks the connection as exhausted if the error shows
- * that it can accept no more calls.
+ * that the connection cannot accept new calls.
  */
 export function connectionError(connection: Connection, error: BellwetherError): BellwetherError {
   const { address } = connection;

@@ -1,16 +1,22 @@
 /**
- * Limits the rate of stream resets on a connection. Node's HTTP/2 server closes a connection, and fails all of its
- * calls, if the client exceeds a burst of 1,000 resets or a sustained 33 per second. This is nghttp2's mitigation
- * for CVE-2023-44487 (Rapid Reset).
+ * Limits the rate of HTTP/2 stream resets on a connection. Node's HTTP/2 server allows a burst of 1,000 resets and
+ * a sustained rate of 33 per second. If a client exceeds either limit, the server closes the connection and all
+ * calls on it fail. This is nghttp2's mitigation for CVE-2023-44487 (Rapid Reset).
  */
 
-/** Burst limit for resets. It is below the server's limit because broker-side deadlines can also cancel streams. */
+/**
+ * Maximum burst of stream resets. It is lower than the server's limit, because broker-side deadlines can also
+ * cancel streams.
+ */
 const RESETS_MAX = 800;
 const RESETS_PER_SECOND = 30;
 
 export class ResetBudget {
   readonly #nowMs: () => number;
-  /** Number of open streams. Each will be reset if its reader stops early. */
+  /**
+   * Number of open streams. Open streams count toward the budget, because a stream is reset if its reader stops
+   * early.
+   */
   #open = 0;
   #resets = 0;
   #atMs: number;
@@ -20,7 +26,7 @@ export class ResetBudget {
     this.#atMs = nowMs();
   }
 
-  /** Whether the budget is used up, so that the next stream must use another connection. */
+  /** Whether the reset budget is exhausted. If so, the next stream must use another connection. */
   get isExhausted(): boolean {
     this.#decay();
     return this.#open + this.#resets >= RESETS_MAX;
@@ -30,7 +36,7 @@ export class ResetBudget {
     this.#open += 1;
   }
 
-  /** Records that a stream has closed. `isReset` is true if the client cancelled it. */
+  /** Records that a stream has closed. `isReset` is true if the client cancelled the stream. */
   closed(isReset: boolean): void {
     this.#open -= 1;
     if (isReset) this.reset();

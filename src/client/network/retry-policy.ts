@@ -3,9 +3,9 @@ import type { BellwetherError, Reason } from '../../errors/bellwether-error.js';
 
 /**
  * Idempotency class of a request.
- * - `read`: has no side effects.
- * - `idempotent_write`: sending it twice has the same effect as sending it once.
- * - `write`: sending it twice can apply it twice, so it is retried only if it is known not to have been applied.
+ * - `read`: the request has no side effects.
+ * - `idempotent_write`: a duplicate request has no additional effect.
+ * - `write`: a duplicate request can be applied twice. The request is retried only after a NOT_APPLIED outcome.
  */
 export type Effect = 'read' | 'idempotent_write' | 'write';
 
@@ -21,8 +21,8 @@ export const BACKOFF_MAX_MS = 500;
 export const IMMEDIATE_RETRIES_MAX = 3;
 
 /**
- * Fraction of the remaining time that one attempt can use, so that an unresponsive broker leaves time to try
- * others.
+ * Maximum fraction of the remaining call time that one attempt can use. This leaves time to try other brokers if
+ * one broker is unresponsive.
  */
 const ATTEMPT_TIME_FRACTION = 1 / 3;
 
@@ -30,14 +30,14 @@ const ATTEMPT_TIME_FRACTION = 1 / 3;
 const ATTEMPT_TIMEOUT_MIN_MS = 500;
 
 /**
- * Minimum remaining time for starting another attempt, in milliseconds. With less, the attempt could only time out.
+ * Minimum remaining time required to start another attempt, in milliseconds. A shorter attempt would only time out.
  */
 export const LAST_ATTEMPT_MIN_MS = 10;
 
-/** Errors that the error table marks as retriable, but that the client leaves to the caller to retry. */
+/** Retriable errors that the client does not retry automatically. The caller decides whether to retry. */
 const CALLER_DECIDES: ReadonlySet<Reason> = new Set<Reason>([
   'FENCED_TERM', // A retry with the same expected term would always fail.
-  'TRANSFER_ABORTED', // Each attempt blocks writes for up to maxBlockMs, a limit that the caller chose.
+  'TRANSFER_ABORTED', // Each attempt can block writes for maxBlockMs, so retries would exceed the caller's limit.
 ]);
 
 /** Errors that are retried on another broker without backoff. */
@@ -51,7 +51,7 @@ const RETRY_IMMEDIATELY: ReadonlySet<Reason> = new Set<Reason>([
   'REQUEST_TIMEOUT',
 ]);
 
-/** Errors that indicate a problem with the broker or the connection, regardless of the request. */
+/** Errors that indicate a problem with the broker or the connection rather than with the request. */
 const BROKER_UNUSABLE: ReadonlySet<Reason> = new Set<Reason>([
   'SHUTTING_DOWN',
   'STORAGE_FAILED',
@@ -60,7 +60,10 @@ const BROKER_UNUSABLE: ReadonlySet<Reason> = new Set<Reason>([
   'REQUEST_TIMEOUT',
 ]);
 
-/** Errors from a leader that may be partitioned from its followers, which may have elected a new leader. */
+/**
+ * Errors that indicate that the leader may be partitioned from its followers. The followers may have elected a new
+ * leader.
+ */
 const QUORUM_UNREACHABLE: ReadonlySet<Reason> = new Set<Reason>(['NOT_ENOUGH_REPLICAS', 'COMMIT_TIMEOUT']);
 
 /**
@@ -89,8 +92,8 @@ export function isBrokerUnusable(error: BellwetherError): boolean {
 }
 
 /**
- * Returns the exponential backoff in milliseconds. Half of it is jitter, so that the clients of a failed leader do
- * not all retry at the same time.
+ * Returns the exponential backoff in milliseconds. Half of the backoff is random jitter, so that the clients of a
+ * failed leader do not all retry at the same time.
  *
  * @param backoffs Number of previous backoffs.
  * @param random A random number in [0, 1).
@@ -102,12 +105,12 @@ export function backoffMs(backoffs: number, random: number): number {
 
 /**
  * Returns the timeout for the next attempt in milliseconds. A non-idempotent write gets all of the remaining time,
- * because timing out early would only make its outcome unknown.
+ * because it cannot be retried after a timeout.
  */
 export function attemptTimeoutMs(options: {
   readonly effect: Effect;
   readonly remainingMs: number;
-  /** Time that a healthy broker can take to respond, for example during a long poll. */
+  /** Maximum expected response time of a healthy broker, such as the wait time of a long poll. */
   readonly expectedMs: number;
   readonly brokerCount: number;
 }): number {

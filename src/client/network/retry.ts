@@ -9,35 +9,41 @@ import { LAST_ATTEMPT_MIN_MS, canRetry, backoffMs } from './retry-policy.js';
 import type { Effect } from './retry-policy.js';
 
 /**
- * Time without a response after which a call is reported to the retry listener, in milliseconds. The attempt
- * continues.
+ * Slow-call threshold in milliseconds. A call with no response after this time is reported to the retry listener.
+ * The attempt is not cancelled.
  */
 const SLOW_CALL_MS = 1000;
 
 /**
- * If the last attempt of a read times out in less than this many milliseconds, the previous error is reported
- * instead, because it is more informative.
+ * Maximum duration of a short attempt, in milliseconds. If the last attempt of a read is short and times out, the
+ * call reports the previous error, which is more informative than the timeout.
  */
 const SHORT_ATTEMPT_MS_MAX = 100;
 
-/** Timer delay in milliseconds that indicates a blocked event loop, which may not have processed a response yet. */
+/**
+ * Event loop lag threshold in milliseconds. If a timer fires at least this late, a response may have arrived but
+ * not been processed yet.
+ */
 const BUSY_MS_MIN = 20;
 
-/** Selects the broker for each attempt of one call, based on that call's earlier failures. */
+/** Selects the broker for each attempt of a call, based on the call's earlier failures. */
 export interface Route {
-  /** Number of candidate brokers. If there is only one, an attempt gets all of the remaining time. */
+  /** Number of candidate brokers. If there is only one candidate, an attempt gets all of the remaining time. */
   readonly brokerCount: number;
   /**
-   * Returns the address for the next attempt within `timeoutMs`. May send a leader lookup.
+   * Returns the broker address for the next attempt. May send a leader lookup, which is limited to `timeoutMs`.
    *
    * @throws BellwetherError with outcome NOT_APPLIED, because the request itself has not been sent.
    */
   next(timeoutMs: number): Promise<string>;
-  /** Leader that `next` last selected. Undefined if the broker was not selected as a partition leader. */
+  /**
+   * Partition leader that the last call to `next` selected. Undefined if `next` did not route to a partition
+   * leader.
+   */
   readonly target?: AttemptTarget | undefined;
   /** Records a failed attempt. `address` is undefined if no broker could be selected. */
   failed(address: string | undefined, error: BellwetherError): void;
-  /** Returns whether another broker must confirm the error from `address` before it is reported to the caller. */
+  /** Returns whether another broker must confirm the error from `address` before the caller receives the error. */
   needsConfirmation(address: string, error: BellwetherError): boolean;
 }
 
@@ -46,19 +52,22 @@ export interface Plan<Response> {
   readonly effect: Effect;
   /** Timeout for the whole call in milliseconds. */
   readonly timeoutMs: number;
-  /** Time that a healthy broker can take to respond, in milliseconds, for example during a long poll. */
+  /** Maximum expected response time of a healthy broker in milliseconds, such as the wait time of a long poll. */
   readonly expectedMs: number;
   readonly route: Route;
   /** Sends the request once. */
   attempt(address: string, timeoutMs: number): Promise<Response>;
   /**
-   * Listener that is called before each retry, and once if the call is still pending after one second. It receives
-   * the error and the elapsed time in excess of `expectedMs`.
+   * Retry listener. Called before each retry, and once if the call is still pending after one second. Receives the
+   * error and the elapsed time minus `expectedMs`.
    */
   readonly retried?: (error: BellwetherError, elapsedMs: number) => void;
 }
 
-/** Executes `plan` with retries. Rejects only with a `BellwetherError`, which `finalError` selects. */
+/**
+ * Executes `plan` with retries. Any rejection is a `BellwetherError`. See `finalError` for how the error is
+ * selected.
+ */
 export async function withRetries<Response>(lifetime: Lifetime, plan: Plan<Response>): Promise<Response> {
   const callStartMs = performance.now();
   const progress: Progress = { address: undefined, error: undefined };
@@ -73,7 +82,7 @@ export async function withRetries<Response>(lifetime: Lifetime, plan: Plan<Respo
 }
 
 /**
- * Calls `notify` after `silentMs`, or later if the event loop was too busy to process a response. Returns a
+ * Calls `notify` after `silentMs`. Postpones the call if event loop lag may have delayed a response. Returns a
  * function that cancels the timer.
  */
 function scheduleSlowCallReport(lifetime: Lifetime, silentMs: number, notify: () => void): () => void {
@@ -94,7 +103,10 @@ interface Progress {
   error: BellwetherError | undefined;
 }
 
-/** Returns the error to report for a slow call: its last failure if there is one, or otherwise a timeout. */
+/**
+ * Returns the error to report for a slow call. This is the error of the last failed attempt, or a timeout error if
+ * no attempt has failed.
+ */
 function slowCallError({ address, error }: Progress): BellwetherError {
   const message = address === undefined ? 'no response yet' : `no response yet from the broker at ${address}`;
   return error ?? new BellwetherError('REQUEST_TIMEOUT', message);
@@ -171,8 +183,8 @@ async function attemptOnce<Response>(
 }
 
 /**
- * Selects the error to report to the caller. This is the last error, unless that error has outcome NOT_APPLIED and
- * an earlier attempt of the same write had outcome UNKNOWN.
+ * Selects the error to report to the caller, which is normally the last error. For a write, an earlier UNKNOWN
+ * outcome takes precedence over a final NOT_APPLIED outcome.
  */
 function finalError(
   effect: Effect,

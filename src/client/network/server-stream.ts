@@ -11,7 +11,7 @@ import type { Lifetime } from '../base/lifetime.js';
 
 /**
  * An open server stream. gRPC buffers at most 16 unread messages plus the stream's receive window (see
- * wire/channel-options.ts). Beyond that, flow control pauses the broker.
+ * wire/channel-options.ts). When that buffer is full, HTTP/2 flow control applies backpressure to the broker.
  */
 export class ServerStream<Response> {
   readonly address: string;
@@ -25,7 +25,8 @@ export class ServerStream<Response> {
     this.address = connection.address;
     this.#connection = connection;
     this.#call = call;
-    // The iterator reports stream errors. This listener swallows the extra error that a later cancellation emits.
+    // Stream errors are reported through the iterator. This listener suppresses the extra error event that a later
+    // cancellation emits.
     call.on('error', () => undefined);
     this.#messages = call[Symbol.asyncIterator]();
     this.#unregister = lifetime.onClose(() => this.close());
@@ -65,10 +66,11 @@ export class ServerStream<Response> {
 }
 
 /**
- * Opens a server stream and waits up to `timeoutMs` for its first message. The stream itself has no deadline. It
- * stays open until the caller closes it, `lifetime` closes or the connection fails.
+ * Opens a server stream and waits up to `timeoutMs` for the first message. The stream has no deadline. It stays
+ * open until the caller closes it, `lifetime` closes, or the connection fails.
  *
- * @throws BellwetherError REQUEST_TIMEOUT if no message arrives in time, or any error from `ServerStream.next`.
+ * @throws BellwetherError REQUEST_TIMEOUT if no message arrives in time. Errors from `ServerStream.next` are also
+ * propagated.
  */
 export async function openStream<Request, Response>(
   lifetime: Lifetime,

@@ -1,16 +1,18 @@
 /**
- * Buffer pool for producer batches. Buffers of this size are allocated outside the V8 heap, and without pooling a
- * producer would spend half of its time in garbage collection.
+ * Buffer pool for producer batches. Batch buffers are large enough to be allocated outside the V8 heap. Without
+ * pooling, a producer would spend half of its time in garbage collection.
  */
 import type { BatchAllocator } from '../../records/batch-builder.js';
 
 /**
- * Bytes reserved before each buffer, so that produce-codec.ts can write the request fields there without copying
- * the batch. Large enough for the longest topic name and all numeric fields.
+ * Number of bytes reserved in front of each batch. produce-codec.ts writes the request fields into this space, so
+ * the batch is not copied. The space fits the longest topic name and all numeric fields.
  */
 export const HEADROOM_BYTES = 384;
 
-/** Maximum number of free bytes in the pool. It equals the in-flight limit of one produce stream. */
+/**
+ * Maximum total size of the free buffers in the pool, in bytes. Equal to the in-flight limit of one produce stream.
+ */
 const FREE_BYTES_MAX = 4 * 1024 * 1024;
 
 export class BufferPool implements BatchAllocator {

@@ -1,4 +1,7 @@
-/** Manages a producer's streams, one per leader, and the partition queues that are waiting for capacity on them. */
+/**
+ * Manages a producer's streams, one per leader. Also tracks the partition queues that are waiting for stream
+ * capacity.
+ */
 import type { Connection } from '../network/broker-pool.js';
 import type { Lifetime } from '../base/lifetime.js';
 import type { DrainableQueue } from './queue-context.js';
@@ -24,7 +27,7 @@ export class LeaderStreams {
   }
 
   /**
-   * Returns the stream to `address`, opening it if necessary.
+   * Returns the produce stream to `address`, opening a stream if necessary.
    *
    * @throws BellwetherError CONNECTION_FAILED if the broker cannot be reached within `timeoutMs`.
    */
@@ -63,8 +66,8 @@ export class LeaderStreams {
 }
 
 /**
- * Drains waiting queues in FIFO order while the stream has capacity. A queue that must wait again moves to the
- * back.
+ * Drains waiting partition queues in FIFO order while the stream has capacity. A queue that must wait again moves
+ * to the end of the waiting list.
  */
 function release(queues: Set<DrainableQueue>, hasCapacity: () => boolean): void {
   for (let left = queues.size; left > 0 && hasCapacity(); left -= 1) {

@@ -1,20 +1,21 @@
 /**
- * Handles batches that a broker rejects as too large. The producer splits such a batch into smaller ones that keep
- * the record order and sequence numbers and that succeed or fail independently. It also lowers the batch size
- * temporarily.
+ * Handles batches that a broker rejects as too large. The producer splits the rejected batch and temporarily lowers
+ * its batch size limit. The smaller batches keep the original record order and sequence numbers. Each smaller batch
+ * succeeds or fails independently.
  */
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { PendingBatch } from './pending-batch.js';
 
 /**
- * Time for which a size limit learned from a rejection is cached, in milliseconds. If the limit still applies
- * afterwards, the cost is one rejected and split batch per interval.
+ * Time to live of a lowered batch size limit, in milliseconds. After it expires, the producer tries the configured
+ * size again. If the topic's limit is unchanged, one batch per interval is rejected and split.
  */
 export const LEARNED_LIMIT_TTL_MS = 300_000;
 
 /**
- * Batch size limit of one partition: the configured size, or temporarily less after a batch was rejected as too
- * large. The lower limit expires because producers are not notified when a topic's limit is raised.
+ * Batch size limit of one partition. The limit is normally the configured batch size. It is lowered after the
+ * broker rejects a batch as too large. The lowered limit expires, because producers are not notified when a topic's
+ * limit is raised.
  */
 export class BatchSizeLimit {
   readonly #configuredBytes: number;
@@ -46,8 +47,8 @@ export class BatchSizeLimit {
 const COMPRESSION_MARGIN = 0.9;
 
 /**
- * Returns whether `batch` can be split: it was rejected as too large, has several records, and is known not to be
- * in the log.
+ * Returns whether `batch` can be split. The batch must have been rejected as too large, contain several records,
+ * and be known not to be in the log.
  */
 export function canSplit(batch: PendingBatch, error: BellwetherError): boolean {
   return (
@@ -58,8 +59,8 @@ export function canSplit(batch: PendingBatch, error: BellwetherError): boolean {
 }
 
 /**
- * Returns whether the error contains the size limit. Errors from the transport layer do not, because it does not
- * know the topic.
+ * Returns whether the error contains the topic's size limit. Transport errors do not contain the limit, because the
+ * transport layer does not know the topic.
  */
 export function includesLimit(rejection: BellwetherError): boolean {
   return rejection.metadata['limit_bytes'] !== undefined;

@@ -1,7 +1,7 @@
 /**
  * Queues the open, ready and in-flight batches of one partition, and preserves their order across retries. After a
- * failure, nothing new is sent until every in-flight batch has a response. The retriable batches are then sent
- * first, in their original order.
+ * failure, the queue stops sending until every in-flight batch has a response. It then resends the retriable
+ * batches in their original order, before any new batch.
  */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { LogRecord } from '../../records/log-record.js';
@@ -23,7 +23,7 @@ import {
 import type { Route } from '../network/retry.js';
 import type { PartitionRef } from '../types/base.js';
 
-/** Largest commit timeout that a broker accepts in a produce request, in milliseconds. */
+/** Maximum commit timeout that a broker accepts in a produce request, in milliseconds. */
 const COMMIT_WAIT_MAX_MS = 30_000;
 
 /**
@@ -52,15 +52,15 @@ export class PartitionQueue implements DrainableQueue {
   /** Most recent error since the last acknowledged batch. */
   #lastFailure: BellwetherError | undefined;
   /**
-   * Whether a batch failed permanently after it was assigned a sequence number. The broker rejects later batches
-   * until the producer epoch is bumped.
+   * Whether there is a sequence gap, because a batch failed permanently after it was assigned a sequence number.
+   * The broker rejects later batches until the producer epoch is bumped.
    */
   #hasGap = false;
   #sequence: ProducerSequence | undefined;
   #usedId: number | undefined;
   #route: Route | undefined;
   #leader: { readonly stream: ProduceStream; readonly target: AttemptTarget } | undefined;
-  /** Whether a leader lookup, or the backoff before one, is in progress. */
+  /** Whether the queue is looking up the leader or backing off before a lookup. */
   #isFindingLeader = false;
   #isPreparing = false;
   #immediateRetries = 0;
@@ -75,7 +75,7 @@ export class PartitionQueue implements DrainableQueue {
     this.#effect = context.producerId === undefined ? 'write' : 'idempotent_write';
   }
 
-  /** All incomplete batches, oldest first. */
+  /** All pending batches (not yet acknowledged or failed), oldest first. */
   get batches(): PendingBatch[] {
     const open = this.#open === undefined ? [] : [this.#open];
     return [...this.#inFlight.map(({ batch }) => batch), ...this.#failed, ...this.#waiting, ...open];
@@ -85,7 +85,7 @@ export class PartitionQueue implements DrainableQueue {
     return this.#inFlight.length + this.#failed.length + this.#waiting.length + (this.#open ? 1 : 0);
   }
 
-  /** Appends a record to the open batch, or to a new batch if it does not fit. */
+  /** Appends a record to the open batch. Starts a new batch if the record does not fit. */
   append(record: LogRecord, nowMs: number): PendingBatch {
     if (this.#open?.tryAppend(record) === true) return this.#open;
     this.seal();
@@ -104,7 +104,7 @@ export class PartitionQueue implements DrainableQueue {
     if (this.#open === batch) this.#isLingerExpired = true;
   }
 
-  /** Closes the open batch to further records and queues it for sending. */
+  /** Seals the open batch, so that it accepts no more records, and queues it for sending. */
   seal(): void {
     if (this.#open === undefined) return;
     this.#waiting.push(this.#open);
@@ -233,7 +233,7 @@ export class PartitionQueue implements DrainableQueue {
 
   /**
    * Invalidates the topic's metadata after an unknown-topic error. If the topic was recreated, also fails the
-   * queued batches, because they were partitioned for the old topic.
+   * queued batches, because their partition was chosen for the deleted topic.
    */
   #onUnknownTopic(error: BellwetherError): void {
     this.#context.onUnknownTopic(this.ref.topic, this.topicId);
@@ -242,7 +242,9 @@ export class PartitionQueue implements DrainableQueue {
     this.topicId = '';
   }
 
-  /** Returns whether a batch was rejected as out of order only because an earlier batch had failed. */
+  /**
+   * Returns whether a batch was rejected with an out-of-order sequence number only because an earlier batch failed.
+   */
   #followsFailedBatch({ reason }: { readonly reason: string }): boolean {
     return reason === 'OUT_OF_ORDER_SEQUENCE' && (this.#failed.length > 0 || this.#hasGap);
   }
@@ -254,8 +256,8 @@ export class PartitionQueue implements DrainableQueue {
   }
 
   /**
-   * Bumps the producer epoch to recover from a sequence gap. Batches with an unknown outcome are failed, because
-   * the broker could not deduplicate them under the new epoch.
+   * Bumps the producer epoch to recover from a sequence gap. Fails any batch with an unknown outcome, because the
+   * broker cannot deduplicate a retry under the new epoch.
    */
   #bumpEpoch(): void {
     this.#hasGap = false;
@@ -274,14 +276,16 @@ export class PartitionQueue implements DrainableQueue {
     this.#failed = [];
     const again = failed.flatMap((batch) => this.#splitIfTooLarge(batch));
     this.#waiting = [...again, ...this.#waiting];
-    // Renumber the batches to match the new queue order. This is safe because none is in flight.
+    // Renumber the batches to match the new queue order. This is safe because no batch is in flight.
     for (const batch of this.batches) batch.serial = this.#serial++;
     this.#leader = undefined;
     if (again.length === failed.length) await this.#backOff(this.#lastFailure);
     this.drain();
   }
 
-  /** Returns the parts of `batch` if it was rejected as too large, and otherwise the batch itself. */
+  /**
+   * Splits `batch` if it was rejected as too large, and returns the parts. Otherwise returns the batch unchanged.
+   */
   #splitIfTooLarge(batch: PendingBatch): readonly PendingBatch[] {
     const { rejection } = batch;
     if (rejection === undefined || !canSplit(batch, rejection)) return [batch];
@@ -291,7 +295,10 @@ export class PartitionQueue implements DrainableQueue {
     return batch.split(bytesMax);
   }
 
-  /** Reports the retry and backs off, unless the error can be retried immediately on another broker. */
+  /**
+   * Reports the retry and waits for the retry backoff. Skips the backoff if the batch can be retried immediately on
+   * another broker.
+   */
   async #backOff(error: BellwetherError | undefined): Promise<void> {
     if (error !== undefined) this.#context.retried(error, this.batches[0]);
     if (
@@ -335,8 +342,8 @@ export class PartitionQueue implements DrainableQueue {
       if (isUnknownTopic(failure)) this.#context.onUnknownTopic(this.ref.topic, this.topicId);
       this.abandon(failure);
     } else {
-      // Prefer an earlier broker error to a lookup that was cut short by the deadline, because it is more
-      // informative.
+      // CONNECTION_FAILED can mean that the deadline interrupted the lookup. In that case, keep the earlier broker
+      // error, which is more informative.
       const isCut = failure.reason === 'CONNECTION_FAILED';
       for (const batch of this.batches) batch.rejection = (isCut ? batch.rejection : undefined) ?? failure;
       await this.#backOff(failure);

@@ -1,7 +1,7 @@
 /**
  * Chooses the partition for a record. Records with a key use the murmur2 hash, like Kafka's default partitioner.
- * Records without a key stick to one partition until its batch closes (KIP-480), and then move to the less loaded
- * of two random partitions.
+ * Records without a key use sticky partitioning (KIP-480): they go to one partition until its batch is sealed. The
+ * next sticky partition is the less loaded of two randomly chosen partitions.
  */
 import { partitionForKey } from '../../records/murmur2.js';
 
@@ -11,7 +11,7 @@ export class Partitioner {
   readonly #batchesOf: (partition: number) => number;
   #sticky: number | undefined;
 
-  /** @param batchesOf Returns the number of incomplete batches of a partition. */
+  /** @param batchesOf Returns the number of pending batches of a partition. */
   constructor(partitionCount: number, batchesOf: (partition: number) => number) {
     this.#partitionCount = partitionCount;
     this.#batchesOf = batchesOf;
@@ -23,13 +23,14 @@ export class Partitioner {
     return this.#sticky;
   }
 
-  /** Releases the sticky partition when its batch is closed. */
+  /** Releases the sticky partition when its batch is sealed. */
   sealed(partition: number): void {
     if (this.#sticky === partition) this.#sticky = undefined;
   }
 
   /**
-   * Picks the less loaded of two random partitions. This avoids leaderless partitions, whose batches accumulate.
+   * Picks the less loaded of two randomly chosen partitions. This tends to avoid leaderless partitions, because
+   * their batches accumulate.
    */
   #next(): number {
     const one = Math.floor(Math.random() * this.#partitionCount);

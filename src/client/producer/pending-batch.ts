@@ -21,11 +21,14 @@ export interface BatchPosition {
 /** An encoded batch that is ready to send. */
 export interface Sendable {
   readonly recordBatch: Uint8Array;
-  /** Number of bytes before `recordBatch` in its buffer that the encoder can overwrite. */
+  /**
+   * Number of free bytes in front of `recordBatch` in the same buffer. The request encoder can overwrite these
+   * bytes.
+   */
   readonly headroomBytes: number;
 }
 
-/** A batch from its first appended record until it is acknowledged or fails. */
+/** A producer batch that has not yet been acknowledged or failed. */
 export class PendingBatch {
   /** Position of the batch in its partition's send order. */
   serial: number;
@@ -34,12 +37,12 @@ export class PendingBatch {
   readonly deadlineMs: number;
   /** Producer ID, epoch and base sequence. They are assigned on the first send and reused for retries. */
   producer: BatchProducer | undefined;
-  /** First error with outcome UNKNOWN. If it is set, the batch may be in the log. */
+  /** First error with outcome UNKNOWN. If set, the batch may already be in the log. */
   unknownOutcomeError: BellwetherError | undefined;
   /** Most recent error from an attempt that did not append the batch. */
   rejection: BellwetherError | undefined;
   isSettled = false;
-  /** Smaller batches into which this batch was split. Set before `settled` resolves. */
+  /** Smaller batches that replace this batch after a split. Set before `settled` resolves. */
   parts: readonly PendingBatch[] | undefined;
   #sends = 0;
   readonly #memory: BatchAllocator;
@@ -65,7 +68,7 @@ export class PendingBatch {
       this.#resolve = resolve;
       this.#reject = reject;
     });
-    // Prevent an unhandled rejection. Callers receive the error through promises derived from this one.
+    // Prevent an unhandled rejection. Callers receive the error through promises derived from `settled`.
     this.settled.catch(() => undefined);
   }
 
@@ -88,7 +91,10 @@ export class PendingBatch {
     return this.#builder.tryAppend(record);
   }
 
-  /** Compresses the batch once. Returns undefined if there is nothing to wait for. The promise never rejects. */
+  /**
+   * Starts compressing the batch, at most once. Returns undefined if no compression is pending. The returned
+   * promise never rejects.
+   */
   prepare(compressor: Compressor | undefined): Promise<void> | undefined {
     if (compressor === undefined || this.#compressed !== undefined) return undefined;
     this.#compressing ??= compressor(this.#builder.body).then(
@@ -112,9 +118,9 @@ export class PendingBatch {
   }
 
   /**
-   * Splits the batch into parts of at most `bytesMax` before compression. A larger record gets a part of its own.
-   * The parts inherit this batch's queue position and sequence numbers, and this batch settles when all of them
-   * have settled.
+   * Splits the batch into parts of at most `bytesMax` bytes before compression. A record that exceeds `bytesMax`
+   * gets its own part. The parts inherit this batch's queue position and sequence numbers. This batch settles when
+   * all parts have settled.
    */
   split(bytesMax: number): readonly PendingBatch[] {
     const parts: PendingBatch[] = [];
@@ -164,8 +170,8 @@ export function sendTimeout(ref: PartitionRef, ahead: BellwetherError | undefine
 }
 
 /**
- * Selects the error to report for a batch whose final failure was `last`. An earlier UNKNOWN outcome takes
- * precedence.
+ * Selects the error to report for a failed batch. `last` is the most recent error. An earlier error with outcome
+ * UNKNOWN takes precedence over `last`.
  */
 export function finalError(
   { unknownOutcomeError, rejection }: PendingBatch,
@@ -182,6 +188,6 @@ export function finalError(
       },
     );
   }
-  // The error that blocked the batch is more informative than the timeout.
+  // Prefer the error that delayed the batch, because it is more informative than the timeout.
   return last.reason === 'SEND_TIMEOUT' ? (rejection ?? last) : last;
 }

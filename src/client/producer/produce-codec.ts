@@ -1,7 +1,7 @@
 /**
  * Custom protobuf encoder for ProduceStream requests, which are on the hot path. The generated encoder copies each
- * batch twice, whereas this one makes no copy if the batch's buffer has enough headroom. A test checks that the two
- * are compatible.
+ * batch twice. The custom encoder is zero-copy if the batch's buffer has enough headroom. A test checks that it is
+ * compatible with the generated encoder.
  */
 import type { Acks } from '../../../gen/bellwether/v1/log_service.js';
 import { invariant } from '../../base/invariant.js';
@@ -24,7 +24,10 @@ export interface StreamedBatch {
   readonly partition: number;
   readonly acks: Acks;
   readonly recordBatch: Uint8Array;
-  /** Number of bytes before `recordBatch` in its buffer that the encoder can overwrite. */
+  /**
+   * Number of free bytes in front of `recordBatch` in the same buffer. The request encoder can overwrite these
+   * bytes.
+   */
   readonly headroomBytes: number;
   readonly timeoutMs: number;
 }
@@ -66,7 +69,7 @@ function writePrefix(bytes: Buffer, batch: StreamedBatch, frontBytes: number): v
   at = writeTextField(bytes, at, REQUEST_TAG.TOPIC_ID, batch.topicId);
   bytes[at] = REQUEST_TAG.RECORD_BATCH;
   at = writeVarint(bytes, at + 1, batch.recordBatch.length);
-  invariant(at === frontBytes, 'the encoded request prefix has the computed size', {
+  invariant(at === frontBytes, 'the encoded request prefix must have the computed size', {
     at,
     frontBytes,
   });

@@ -17,13 +17,18 @@ import type { StreamedBatch } from './produce-codec.js';
 /** Maximum number of in-flight bytes per stream. The broker stops reading the stream at this limit. */
 const IN_FLIGHT_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Number of in-flight batches at which a partially filled batch waits for a response instead of being sent. */
+/**
+ * Maximum number of in-flight batches for eager sending. Once this many batches are in flight, a partially filled
+ * batch waits for a response before it is sent.
+ */
 const EAGER_BATCHES_MAX = 4;
 
 /** Maximum number of in-flight batches per stream. The broker stops reading the stream at this limit. */
 const IN_FLIGHT_BATCHES_MAX = 1000;
 
-/** Idle time in milliseconds after which a stream is closed, because an open stream keeps the process alive. */
+/**
+ * Idle timeout of a stream in milliseconds. Idle streams are closed because an open stream keeps the process alive.
+ */
 const IDLE_MS_MAX = 200;
 
 /** Result of sending one batch. */
@@ -37,8 +42,8 @@ interface InFlightRequest {
 }
 
 /**
- * An open produce stream. It calls `onCapacity` after each response and when it closes, so that waiting queues can
- * proceed.
+ * An open produce stream. Calls `onCapacity` after each response and when the stream closes, so that waiting
+ * partition queues can send.
  */
 export class ProduceStream {
   readonly address: string;
@@ -74,7 +79,7 @@ export class ProduceStream {
     this.#call.on('end', () => this.#end(new BellwetherError('CONNECTION_LOST', 'the stream was closed')));
   }
 
-  /** Whether the stream accepts new batches. False once it is closing or closed. */
+  /** Whether the stream accepts new batches. False once the stream is closing or closed. */
   get isOpen(): boolean {
     return this.#ended === undefined && !this.#isEnding;
   }
@@ -86,7 +91,7 @@ export class ProduceStream {
     return this.#inFlightBytes < IN_FLIGHT_BYTES_MAX && size < IN_FLIGHT_BATCHES_MAX;
   }
 
-  /** Sends a batch on the stream, which must be open. `settle` is called exactly once, asynchronously. */
+  /** Sends a batch. The stream must be open. `settle` is called exactly once, asynchronously. */
   send(batch: Omit<StreamedBatch, 'requestId'>, settle: (result: BatchResult) => void): void {
     const requestId = this.#nextId;
     this.#nextId += 1;
@@ -130,8 +135,8 @@ export class ProduceStream {
 }
 
 /**
- * Returns the error for batches that were in flight when the stream closed. Their outcome is UNKNOWN, unless gRPC
- * never sent them or the broker rejected the stream without reading from it.
+ * Returns the error for batches that were in flight when the stream closed. The outcome is normally UNKNOWN. It is
+ * NOT_APPLIED if gRPC never sent the batches, or if the broker rejected the stream without reading from it.
  */
 function streamClosedError(connection: Connection, cause: BellwetherError): BellwetherError {
   if (cause.reason === 'TOO_MANY_STREAMS') return cause;

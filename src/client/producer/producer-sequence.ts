@@ -1,7 +1,7 @@
 /**
- * Producer ID, epoch and sequence numbers, which the broker uses to deduplicate a partition's batches (KIP-98). If
- * a failed batch leaves a permanent sequence gap, the producer bumps the epoch and restarts at sequence 0
- * (KIP-360). Brokers track the epoch separately for each partition.
+ * Tracks the producer ID, epoch and sequence numbers of an idempotent producer. The broker uses these values to
+ * deduplicate a partition's batches (KIP-98). If a failed batch leaves a permanent sequence gap, the producer bumps
+ * the epoch and restarts at sequence 0 (KIP-360). Brokers track the epoch separately for each partition.
  */
 import type { BatchProducer } from '../../records/batch-header.js';
 
@@ -34,8 +34,8 @@ export class ProducerSequence {
   }
 
   /**
-   * Increments the epoch and resets the sequence. Returns false if the epochs are exhausted and a new producer ID
-   * is needed.
+   * Bumps the producer epoch and resets the sequence number to 0. Returns false if the epoch has reached its
+   * maximum. The partition then needs a new producer ID.
    */
   bump(): boolean {
     if (this.#epoch === EPOCH_MAX) return false;

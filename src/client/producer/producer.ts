@@ -73,7 +73,8 @@ class BatchingProducer implements Producer {
   readonly #deliveryTimeoutMs: number;
   readonly #queues = new Map<string, PartitionQueue>();
   /**
-   * Queues of topics that were deleted and recreated. They are retained until their remaining batches have failed.
+   * Partition queues of topics that were deleted and recreated. Each queue is retained until its remaining batches
+   * have failed.
    */
   #outdated: PartitionQueue[] = [];
   /**
@@ -166,7 +167,7 @@ class BatchingProducer implements Producer {
       this.#sealAll();
       await Promise.allSettled(batches.map(({ settled }) => settled));
       if (!this.#buffer.hasWaiters) return;
-      await this.#lifetime.sleep(1); // Waiting sends are admitted as buffer space is freed.
+      await this.#lifetime.sleep(1); // Poll until the waiting sends get buffer space.
     }
   }
 
@@ -204,8 +205,8 @@ class BatchingProducer implements Producer {
   }
 
   /**
-   * Buffers records in order, waiting for space if necessary. `outgoing` holds the converted record, or the
-   * validation error, for each entry of `given`.
+   * Buffers records in order, waiting for buffer space if necessary. For each record in `given`, `outgoing` holds
+   * either the converted record or its validation error.
    */
   async #bufferAll(
     topic: string,
@@ -220,7 +221,8 @@ class BatchingProducer implements Producer {
       try {
         let taken = this.#bufferImmediately(topic, sendable(outgoing[index]), partition);
         if (taken === undefined) {
-          // Copy the remaining records before the first await, because the caller can then modify its buffers.
+          // Copy the remaining records before the first await, because the caller can modify its buffers once this
+          // function yields.
           if (!isCopied) copyFrom(outgoing, index);
           isCopied = true;
           taken = await this.#bufferWhenAvailable(topic, sendable(outgoing[index]), partition);
@@ -232,7 +234,10 @@ class BatchingProducer implements Producer {
     }
   }
 
-  /** Buffers a record immediately. Returns undefined if that is not possible or earlier sends are still waiting. */
+  /**
+   * Buffers a record without waiting. Returns undefined if the record cannot be buffered yet or earlier sends are
+   * still waiting.
+   */
   #bufferImmediately(
     topic: string,
     record: LogRecord,
@@ -256,8 +261,8 @@ class BatchingProducer implements Producer {
   }
 
   /**
-   * Returns the producer ID that all partitions share. Allocates a new ID if a partition has exhausted the epochs
-   * of `used`.
+   * Returns the producer ID that all partitions share. `used` is an ID whose epoch has reached the maximum in some
+   * partition. If the current ID equals `used`, allocates a new ID.
    */
   async #producerId(used: number | undefined): Promise<number> {
     this.#id ??= initProducer(this.#session, undefined);
@@ -290,7 +295,7 @@ class BatchingProducer implements Producer {
     if (this.#closing !== undefined) throw closedError('producer');
   }
 
-  /** Returns the callbacks through which the partition queues use this producer. */
+  /** Returns the callbacks that this producer provides to its partition queues. */
   #services() {
     const session = this.#session;
     const streams = this.#streams;
@@ -373,7 +378,7 @@ class BatchingProducer implements Producer {
 }
 
 function sendable(outgoing: Outgoing | undefined): LogRecord {
-  invariant(outgoing !== undefined, 'every input record has a converted record or an error');
+  invariant(outgoing !== undefined, 'every input record must have a converted record or an error');
   if (outgoing instanceof BellwetherError) throw outgoing;
   return outgoing;
 }

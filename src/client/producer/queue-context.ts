@@ -10,7 +10,7 @@ import type { Effect } from '../network/retry-policy.js';
 import type { Route } from '../network/retry.js';
 import type { PartitionRef } from '../types/base.js';
 
-/** A partition queue, as seen by the components that schedule its sends. */
+/** The partition queue methods that are needed to schedule sends. */
 export interface DrainableQueue {
   readonly ref: PartitionRef;
   /** Sends as many batches as the in-flight limits allow. */
@@ -32,7 +32,10 @@ export interface QueueContext {
    */
   readonly inFlightMax: number;
   readonly compressor: Compressor | undefined;
-  /** Returns a producer ID other than `used`. Undefined if the producer is not idempotent. */
+  /**
+   * Function that returns a producer ID other than `used`. The field is undefined if the producer is not
+   * idempotent.
+   */
   readonly producerId: ((used: number | undefined) => Promise<number>) | undefined;
   isClosed(): boolean;
   routeTo(ref: PartitionRef): Route;
@@ -43,15 +46,18 @@ export interface QueueContext {
   /** Called before a retry, with the error and the oldest pending batch. */
   retried(error: BellwetherError, oldest: PendingBatch | undefined): void;
   /**
-   * Schedules `queue` to be drained when `stream` has capacity. `canGrow` is true if its next batch is not yet
-   * full.
+   * Schedules `queue` to be drained when `stream` has capacity. `canGrow` is true if the queue's next batch is not
+   * yet full.
    */
   drainWhenWritable(stream: ProduceStream, queue: DrainableQueue, canGrow: boolean): void;
   /** Called when `queue` creates a batch, so that the producer can schedule a send. */
   onBatchCreated(queue: DrainableQueue, batch: PendingBatch): void;
-  /** Called when the open batch of `queue` is closed to further records. */
+  /** Called when the open batch of `queue` is sealed and accepts no more records. */
   sealed(queue: DrainableQueue): void;
   settled(batch: PendingBatch): void;
-  /** Called when a broker reports that the topic with this ID, or one of its partitions, does not exist. */
+  /**
+   * Called when a broker reports that a topic or partition does not exist. `topicId` is the topic ID that the
+   * request used.
+   */
   onUnknownTopic(topic: string, topicId: string): void;
 }

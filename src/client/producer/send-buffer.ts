@@ -1,8 +1,8 @@
-/** Enforces a producer's buffer limit, and queues the sends that are waiting for buffer space in FIFO order. */
+/** Enforces a producer's buffer limit. When the buffer is full, sends wait for buffer space in FIFO order. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { PendingBatch } from './pending-batch.js';
 
-/** Maximum number of sends that can wait for buffer space. Their records do not count toward the buffer limit. */
+/** Maximum number of sends that can wait for buffer space. Waiting records do not count toward the buffer limit. */
 const WAITING_SENDS_MAX = 10_000;
 
 /** Location of a buffered record: its partition, its batch and its index in the batch. */
@@ -13,14 +13,14 @@ export interface BufferedRecord {
 }
 
 interface WaitingSend {
-  /** Tries to buffer the record. Returns undefined if it must keep waiting. */
+  /** Tries to buffer the record. Returns undefined if the send must keep waiting. */
   readonly take: () => BufferedRecord | undefined;
   readonly deadlineMs: number;
   readonly resolve: (taken: BufferedRecord) => void;
   readonly reject: (error: BellwetherError) => void;
 }
 
-/** Accounts for the memory that a producer's batches use. It does not store the records. */
+/** Tracks the total memory used by a producer's batches. This class does not store the records. */
 export class SendBuffer {
   readonly #bytesMax: number;
   readonly #bytesOf = new Map<PendingBatch, number>();
@@ -40,14 +40,14 @@ export class SendBuffer {
     return this.#waiting.length > 0;
   }
 
-  /** All incomplete batches. */
+  /** All pending batches (not yet acknowledged or failed). */
   get batches(): PendingBatch[] {
     return [...this.#bytesOf.keys()];
   }
 
   /**
-   * Returns whether `bytes` more bytes fit. An empty buffer always accepts a record, even one that exceeds the
-   * limit.
+   * Returns whether the buffer has space for `bytes` additional bytes. An empty buffer accepts any record, even a
+   * record that exceeds the buffer limit.
    */
   hasSpace(bytes: number): boolean {
     return this.#bytes === 0 || this.#bytes + bytes <= this.#bytesMax;
@@ -65,7 +65,7 @@ export class SendBuffer {
     this.admit();
   }
 
-  /** Queues a send after those that are already waiting, and resolves when `take` succeeds. */
+  /** Adds a send to the end of the wait queue. Resolves when `take` has buffered the record. */
   wait(take: () => BufferedRecord | undefined, deadlineMs: number): Promise<BufferedRecord> {
     if (this.#waiting.length >= WAITING_SENDS_MAX) {
       const message = `the producer buffer is full (${this.#bytes} bytes) and the limit of ${WAITING_SENDS_MAX} waiting sends has been reached`;
@@ -77,7 +77,7 @@ export class SendBuffer {
     });
   }
 
-  /** Admits waiting sends in order until one does not fit. */
+  /** Buffers the waiting sends in FIFO order. Stops at the first send that does not fit. */
   admit(): void {
     if (this.#isAdmitting) return;
     this.#isAdmitting = true;

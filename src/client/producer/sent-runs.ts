@@ -1,5 +1,6 @@
 /**
- * Collects the results of a `sendAll` call. Results are tracked per run: consecutive records that share a batch.
+ * Collects the results of a `sendAll` call. Results are tracked per run. A run is a sequence of consecutive records
+ * in the same batch.
  */
 import { invariant } from '../../base/invariant.js';
 import { fromServiceError } from '../../wire/status.js';
@@ -7,7 +8,7 @@ import type { BatchPosition, PendingBatch } from './pending-batch.js';
 import type { BufferedRecord } from './send-buffer.js';
 import type { AppendedRange, RecordPlace, SettledRange } from '../types/producer.js';
 
-/** Consecutive records in one batch. `index` is the position of the first record in the batch. */
+/** A run of consecutive records in one batch. `index` is the batch position of the run's first record. */
 interface Run extends BufferedRecord {
   count: number;
 }
@@ -19,14 +20,14 @@ type Sent = Run | SettledRange;
 export class SentRuns {
   readonly #runs: Sent[] = [];
 
-  /** Records that the next input record was added to a batch. */
+  /** Notes that the next input record was added to a batch. */
   taken(taken: BufferedRecord): void {
     const last = this.#runs.at(-1);
     if (last !== undefined && isRun(last) && isNext(last, taken)) last.count += 1;
     else this.#runs.push(runOf(taken));
   }
 
-  /** Records that the next input record was rejected. `partition` is set if the caller specified one. */
+  /** Notes that the next input record was rejected. `partition` is set if the caller specified a partition. */
   rejected(partition: number | undefined, error: unknown): void {
     this.#runs.push(notAcknowledged(partition, 1, error));
   }
@@ -64,7 +65,10 @@ function isRun(sent: Sent): sent is Run {
   return 'batch' in sent;
 }
 
-/** Creates a run of one record. Avoids object spread, which is slow in Node 20 when it adds a field. */
+/**
+ * Creates a run that contains one record. Avoids object spread, because spreading an object and adding a field is
+ * slow in Node 20.
+ */
 function runOf({ partition, batch, index }: BufferedRecord): Run {
   return { partition, batch, index, count: 1 };
 }
@@ -88,7 +92,7 @@ export async function awaitPosition(taken: BufferedRecord): Promise<RecordPlace>
 }
 
 function rangeOf({ partition, index, count }: Run, found: BatchPosition | undefined): AppendedRange {
-  invariant(found !== undefined, 'an acknowledged batch has a log position');
+  invariant(found !== undefined, 'an acknowledged batch must have a log position');
   return { partition, baseOffset: offsetIn(found, index), recordCount: count, term: found.term };
 }
 
@@ -97,8 +101,9 @@ function offsetIn({ baseOffset }: BatchPosition, index: number): number {
 }
 
 /**
- * Waits for all runs, and replaces the runs of split batches with runs in their parts. Awaits each batch once
- * instead of each run, because keyed records alternate between partitions and can form one run each.
+ * Waits for the batches of all runs to settle. If a batch was split, replaces its runs with the corresponding runs
+ * in the smaller batches. Awaits once per batch instead of once per run, because keyed records alternate between
+ * partitions and can produce one run per record.
  */
 async function resolveSplits(
   runs: readonly Sent[],
@@ -113,7 +118,10 @@ async function resolveSplits(
   );
 }
 
-/** Maps a run to the parts into which its batch was split. Returns an empty array if the batch was not split. */
+/**
+ * Maps a run in a split batch to the corresponding runs in the smaller batches. Returns an empty array if the batch
+ * was not split.
+ */
 function partsOf({ partition, batch, index, count }: Run): Run[] {
   const runs: Run[] = [];
   let begin = 0;

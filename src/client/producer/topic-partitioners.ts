@@ -20,8 +20,8 @@ const REFRESH_INTERVAL_MS = 10_000;
 const REFRESH_TIMEOUT_MS = 1_000;
 
 /**
- * Number of refresh intervals without a record (5 minutes) after which a topic is no longer refreshed until its
- * next record.
+ * Maximum number of metadata refreshes for an idle topic (5 minutes in total). Refreshing resumes when the next
+ * record is sent to the topic.
  */
 const IDLE_REFRESHES_MAX = 30;
 
@@ -29,7 +29,7 @@ const IDLE_REFRESHES_MAX = 30;
 const CONCURRENT_REFRESHES_MAX = 8;
 
 interface KnownTopic {
-  /** Topic ID. Empty if the brokers run a release without topic IDs. */
+  /** Topic ID. Empty if the brokers run a version that does not support topic IDs. */
   readonly topicId: string;
   readonly partitionCount: number;
   readonly partitioner: Partitioner;
@@ -41,7 +41,7 @@ export class TopicPartitioners {
   readonly #session: Session;
   readonly #batchesOf: (ref: PartitionRef) => number;
   readonly #known = new Map<string, KnownTopic>();
-  /** Metadata lookup errors by topic. An entry exists only while the waiting sends are being notified. */
+  /** Metadata lookup errors by topic. An error is stored only until it has been delivered to the waiting sends. */
   readonly #failures = new Map<string, BellwetherError>();
   readonly #fetching = new Set<string>();
   readonly #onMetadata: () => void;
@@ -113,14 +113,15 @@ export class TopicPartitioners {
     }
     this.#fetching.delete(topic);
     this.#onMetadata();
-    // The waiting sends have received any error. Clear it so that later sends retry the lookup.
+    // The lookup error, if any, has been delivered to the waiting sends. Clear the error so that later sends retry
+    // the lookup.
     this.#failures.delete(topic);
   }
 
   #update(topic: string, topicId: string, partitionCount: number): void {
     const known = this.#known.get(topic);
-    // A lagging broker can return stale metadata, so accept only a higher partition count for the same topic ID. A
-    // recreated topic is detected when the broker rejects a batch.
+    // A lagging broker can return stale metadata. Accept an update only if the topic ID is the same and the
+    // partition count is higher. A recreated topic is detected separately, when the broker rejects a batch.
     const isNewer =
       known === undefined || (known.topicId === topicId && known.partitionCount < partitionCount);
     if (!isNewer) return;

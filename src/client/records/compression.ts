@@ -12,7 +12,8 @@ export type Compressor = (
 /**
  * Returns the compressor for a codec name, or undefined for `none`.
  *
- * @throws BellwetherError INVALID_REQUEST if the name is unknown, or this Node version cannot compress with zstd.
+ * @throws BellwetherError INVALID_REQUEST if the codec is unknown, or if the codec is zstd and this Node version
+ * does not support zstd.
  */
 export function compressorFor(name: Compression): Compressor | undefined {
   checkedChoice<Compression>('compression', name, ['none', 'gzip', 'zstd']);

@@ -1,4 +1,4 @@
-/** Consumer-side record batches, which are decompressed and decoded lazily when their records are requested. */
+/** Consumer-side record batches. A batch is decompressed and decoded lazily, when its records are requested. */
 import {
   BATCH_ATTRIBUTE,
   BATCH_HEADER_BYTES,
@@ -52,7 +52,8 @@ export function consumedBatch(
 }
 
 /**
- * Returns the remainder of a decoded batch after its first `deliveredCount` records, or undefined if none remain.
+ * Returns the undelivered part of a decoded batch by skipping the first `deliveredCount` records. Returns undefined
+ * if no records remain.
  */
 export function restOf(
   batch: ConsumedBatch,
@@ -117,7 +118,7 @@ function unreadable({ topic, partition, header }: PartitionBatch, error: Bellwet
 export function uncompressedBatch(bytes: Uint8Array, header: BatchHeader): Uint8Array {
   if (header.compression === 0) return bytes;
   const body = decompressed(bytes.subarray(BATCH_HEADER_BYTES), header.compression);
-  // Allocate a Buffer so that keys and values have the same type as those of uncompressed batches.
+  // Allocate a Buffer, so that keys and values have the same type in compressed and uncompressed batches.
   const batch = Buffer.alloc(BATCH_HEADER_BYTES + body.length);
   batch.set(body, BATCH_HEADER_BYTES);
   const { recordCount, baseTimestampMs, maxTimestampMs, attributes } = header;

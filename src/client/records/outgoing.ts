@@ -10,12 +10,15 @@ import type { ProducerRecord } from '../types/records.js';
 import { BATCH_BYTES_MAX } from '../../base/limits.js';
 
 /**
- * Estimated record size in bytes up to which the exact batch size is not computed. Apart from header overhead, such
- * a record always fits in a batch.
+ * Maximum estimated record size, in bytes, that skips the exact batch size check. A record of this size always fits
+ * in a batch, ignoring the overhead of its record headers.
  */
 const UNCHECKED_BYTES_MAX = BATCH_BYTES_MAX - 128;
 
-/** Estimated overhead per record in bytes, for length prefixes, deltas and JavaScript objects. */
+/**
+ * Estimated overhead per record in bytes. Covers length prefixes, offset and timestamp deltas, and JavaScript
+ * objects.
+ */
 const RECORD_OVERHEAD_BYTES = 32;
 
 const FIELDS = { key: true, value: true, headers: true, timestampMs: true, partition: true } as const;
@@ -23,9 +26,9 @@ const FIELDS = { key: true, value: true, headers: true, timestampMs: true, parti
 const NO_HEADERS: LogRecord['headers'] = [];
 
 /**
- * Validates a record and converts it to a `LogRecord`. Strings are encoded as UTF-8, null becomes undefined, and
- * `nowMs` is the default timestamp. Other payload types are rejected, because copying them as bytes would silently
- * produce zeros.
+ * Validates a record and converts it to a `LogRecord`. Strings are encoded as UTF-8, and null becomes undefined.
+ * `nowMs` is the default timestamp. Payloads that are not strings or byte arrays are rejected, because copying them
+ * as bytes would silently produce zeros.
  *
  * @throws BellwetherError INVALID_REQUEST with the name of the invalid field.
  */
@@ -64,11 +67,11 @@ export function toLogRecords(records: readonly ProducerRecord[]): LogRecord[] {
   });
 }
 
-/** A converted record, or the error that prevents it from being sent. */
+/** A converted record, or the validation error for an invalid record. */
 export type Outgoing = LogRecord | BellwetherError;
 
 /**
- * Converts each record, and returns an error in place of an invalid record so that the others can still be sent.
+ * Converts each record. An invalid record is replaced by its error, so that the valid records can still be sent.
  */
 export function toOutgoing(records: readonly ProducerRecord[]): Outgoing[] {
   return records.map((record) => {
@@ -81,8 +84,8 @@ export function toOutgoing(records: readonly ProducerRecord[]): Outgoing[] {
 }
 
 /**
- * Deep-copies the records from `index` onward, because the caller can modify its buffers while they wait for buffer
- * space.
+ * Deep-copies the records from `index` onward. The copy is needed because the caller can modify the original bytes
+ * while the records wait for buffer space.
  */
 export function copyFrom(records: Outgoing[], index: number): void {
   for (let each = index; each < records.length; each += 1) {
@@ -131,7 +134,8 @@ function headersOf(headers: ProducerRecord['headers']): LogRecord['headers'] {
 }
 
 /**
- * Returns whether `object` is a plain object. This excludes a Map, for example, whose entries are not properties.
+ * Returns whether `object` is a plain object. For example, returns false for a Map, because Map entries are not
+ * properties.
  */
 function isPlain(object: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(object);

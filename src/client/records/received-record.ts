@@ -3,7 +3,9 @@ import type { PartitionRecord } from '../types/consumer.js';
 import type { PartitionRef } from '../types/base.js';
 import type { ConsumedRecord, ReadableRecord, RecordHeader } from '../types/records.js';
 
-/** A consumed record. It is a class so that its methods live on the prototype and add no memory per record. */
+/**
+ * A consumed record. Implemented as a class so that the methods are on the prototype and use no memory per record.
+ */
 class ReceivedRecord implements ReadableRecord {
   readonly offset: number;
   readonly key: Uint8Array | undefined;

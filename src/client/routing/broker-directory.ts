@@ -1,6 +1,7 @@
 /**
- * Tracks the brokers that a client knows, and selects one for requests that any broker can serve. The client keeps
- * using one broker until it fails and then moves to the next. Recently failed brokers are tried last.
+ * Tracks the brokers that a client knows. Selects a broker for requests that any broker can serve. The client uses
+ * the same broker until that broker fails, and then switches to the next broker. Recently failed brokers are tried
+ * last.
  */
 import { invariant } from '../../base/invariant.js';
 import type { BrokerInfo } from '../types/cluster.js';
@@ -8,23 +9,29 @@ import type { BrokerInfo } from '../types/cluster.js';
 /** Maximum number of known addresses, including both bootstrap and discovered brokers. */
 export const ADDRESSES_MAX = 256;
 
-/** Time for which a failed broker is tried after all others, in milliseconds. */
+/**
+ * How long a failed broker is deprioritized, in milliseconds. A deprioritized broker is tried after all other
+ * brokers.
+ */
 export const FAILURE_PENALTY_MS = 2000;
 
-/** List of broker addresses: the bootstrap addresses first, then those discovered from cluster metadata. */
+/**
+ * List of broker addresses. The bootstrap addresses come first, followed by the addresses discovered from cluster
+ * metadata.
+ */
 export class BrokerDirectory {
   readonly #bootstrap: readonly string[];
   #discovered: readonly Pick<BrokerInfo, 'id' | 'address'>[] = [];
   #addresses: readonly string[];
   #current = 0;
-  /** Time until which each recently failed broker is deprioritized, by address. */
+  /** Expiry time of each failed broker's deprioritization, by address. */
   readonly #penaltyUntilMs = new Map<string, number>();
   readonly #nowMs: () => number;
 
   /** Creates a directory from a non-empty list of bootstrap addresses. `nowMs` must be a monotonic clock. */
   constructor(bootstrap: readonly string[], nowMs: () => number = () => performance.now()) {
     this.#nowMs = nowMs;
-    invariant(bootstrap.length > 0, 'a client has at least one bootstrap broker');
+    invariant(bootstrap.length > 0, 'a client must have at least one bootstrap broker');
     this.#bootstrap = [...new Set(bootstrap)].slice(0, ADDRESSES_MAX);
     this.#addresses = this.#bootstrap;
   }
@@ -45,7 +52,10 @@ export class BrokerDirectory {
     return others.find((address) => !this.#failedRecently(address)) ?? others[0] ?? this.#at(this.#current);
   }
 
-  /** Returns a broker other than `avoid`, chosen round-robin by `rotation`. Returns undefined if there is none. */
+  /**
+   * Returns a broker other than `avoid`, chosen round-robin by `rotation`. Returns undefined if no other broker is
+   * known.
+   */
   other(avoid: string, rotation: number): string | undefined {
     const others = this.#addresses.filter((address) => address !== avoid);
     const healthy = others.filter((address) => !this.#failedRecently(address));
@@ -53,7 +63,10 @@ export class BrokerDirectory {
     return candidates[rotation % candidates.length];
   }
 
-  /** Deprioritizes a failed broker temporarily, and moves to the next broker if it was the current one. */
+  /**
+   * Temporarily deprioritizes a failed broker. If the failed broker is the current broker, switches to the next
+   * broker.
+   */
   failed(address: string): void {
     if (!this.#addresses.includes(address)) return;
     this.#penaltyUntilMs.set(address, this.#nowMs() + FAILURE_PENALTY_MS);
@@ -78,7 +91,7 @@ export class BrokerDirectory {
     }
   }
 
-  /** Returns the address of a broker, or undefined if it has not been discovered. */
+  /** Returns the address of a broker, or undefined if the broker has not been discovered. */
   addressOf(id: string): string | undefined {
     return this.#discovered.find((broker) => broker.id === id)?.address;
   }
@@ -89,7 +102,10 @@ export class BrokerDirectory {
 
   #at(position: number): string {
     const address = this.#addresses[position % this.size];
-    invariant(address !== undefined, 'the position is within the broker list', { position, size: this.size });
+    invariant(address !== undefined, 'the index must be within the bounds of the broker list', {
+      position,
+      size: this.size,
+    });
     return address;
   }
 }

@@ -1,14 +1,15 @@
 /**
- * Records the next offset and topic ID of each partition that a client has fetched from. A later fetch or commit at
- * that offset includes the topic ID, so that the broker rejects it if the topic has been deleted and recreated.
+ * Records the next offset and the topic ID of each partition that a client has fetched from. A later fetch or
+ * offset commit at that offset includes the topic ID. The broker then rejects the request if the topic has been
+ * deleted and recreated.
  */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { partitionName } from './metadata-cache.js';
 import type { PartitionRef } from '../types/base.js';
 
 /**
- * Maximum number of tracked partitions. At the limit, the least recently fetched one is evicted and its topic ID is
- * not checked.
+ * Maximum number of tracked partitions. At the limit, the least recently fetched partition is evicted. The topic ID
+ * of an evicted partition is not checked.
  */
 const POSITIONS_MAX = 10_000;
 
@@ -16,7 +17,8 @@ export class FetchPositions {
   readonly #positions = new Map<string, { readonly nextOffset: number; readonly topicId: string }>();
 
   /**
-   * Returns the topic ID of the last fetch if `offset` is that fetch's next offset, and an empty string otherwise.
+   * Returns the topic ID from the partition's last fetch, if that fetch ended at `offset`. Otherwise returns an
+   * empty string.
    */
   topicIdAt(ref: PartitionRef, offset: number): string {
     const position = this.#positions.get(partitionName(ref));

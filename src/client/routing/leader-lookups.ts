@@ -1,8 +1,9 @@
 /**
- * Looks up partition leaders. A small number of lookups are sent individually, and the broker responds as soon as
- * any election in progress finishes. When many leaders are needed at the same time, typically after a broker
- * failure, the client polls the metadata of the whole topic instead. This avoids flooding brokers with lookups
- * while they are busy with elections.
+ * Looks up partition leaders. Normally, the client sends one lookup per partition. If an election is in progress,
+ * the broker responds as soon as the election finishes.
+ *
+ * After a broker failure, the client may need many leaders at once. It then polls the metadata of the whole topic
+ * instead. This avoids flooding brokers with lookups while they are busy with elections.
  */
 
 import type { MetadataResponse } from '../../../gen/bellwether/v1/metadata_service.js';
@@ -15,10 +16,13 @@ const SINGLE_LOOKUPS_MAX = 4;
 /** Interval between metadata polls for a topic, in milliseconds. */
 const POLL_INTERVAL_MS = 20;
 
-/** Timeout for one metadata request in milliseconds. It is short because brokers serve metadata from memory. */
+/**
+ * Timeout for one metadata request in milliseconds. The timeout is short because brokers serve metadata from
+ * memory.
+ */
 const FETCH_MS_MAX = 1_000;
 
-/** Result of a leader lookup. The address is empty if the responding broker does not know it. */
+/** Result of a leader lookup. The address is empty if the responding broker does not know the leader's address. */
 export interface LeaderLookupResult {
   readonly leaderAddress: string;
   readonly term: number;
@@ -26,7 +30,7 @@ export interface LeaderLookupResult {
 
 export interface LookupContext {
   readonly cache: MetadataCache;
-  /** Looks up the leader of one partition on one broker, without retries. */
+  /** Asks one broker for the leader of a partition. Does not retry. */
   one(ref: PartitionRef, address: string, timeoutMs: number): Promise<LeaderLookupResult>;
   /** Fetches the metadata of a topic from one broker, without retries. */
   all(topic: string, address: string, timeoutMs: number): Promise<MetadataResponse>;
@@ -45,8 +49,8 @@ export class LeaderLookups {
   }
 
   /**
-   * Looks up a partition's leader on the broker at `address`, and coalesces concurrent lookups under load. Errors
-   * from the underlying requests propagate to the caller.
+   * Asks the broker at `address` for a partition's leader. Under load, concurrent lookups are coalesced into one
+   * metadata request. Request errors propagate to the caller.
    */
   async lookUp(ref: PartitionRef, address: string, timeoutMs: number): Promise<LeaderLookupResult> {
     const { cache } = this.#context;

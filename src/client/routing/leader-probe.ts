@@ -1,6 +1,6 @@
 /**
- * Probes other brokers for a new leader when a partition's leader is unresponsive or has lost its quorum, and
- * aborts attempts that are still waiting for the old leader.
+ * Probes other brokers for a new leader when a partition's leader is unresponsive or has lost its quorum. If a new
+ * leader is found, aborts the attempts that are still waiting for the old leader.
  */
 import type { LeaderHint } from '../../errors/bellwether-error.js';
 import type { Attempt } from '../network/attempt.js';
@@ -12,29 +12,30 @@ import { OLD_LEADER_GRACE_MS, PROBE_TIMEOUT_MS } from './probe-policy.js';
 import type { BrokerInfo } from '../types/cluster.js';
 import type { PartitionRef } from '../types/types.js';
 
-/** Client state and requests that a leader probe uses. */
+/** Client state and request functions that a leader probe uses. */
 export interface ProbeContext {
   readonly directory: BrokerDirectory;
   readonly cache: MetadataCache;
-  /** Looks up a partition's leader on one broker, without retries. */
+  /** Asks one broker for the leader of a partition. Does not retry. */
   requestLeader(ref: PartitionRef, address: string, timeoutMs: number): Promise<PartitionLeader>;
-  /** Fetches the broker list, with liveness, from one broker, without retries. */
+  /** Asks one broker for the broker list, including the liveness of each broker. Does not retry. */
   requestBrokers(address: string, timeoutMs: number): Promise<readonly BrokerInfo[]>;
 }
 
-/** The leader that a probe found, and the address of the broker that reported it. */
+/** Result of a probe: the current leader and the address of the responding broker. */
 interface ProbeResult {
   readonly leader: LeaderHint;
   readonly reportedBy: string;
 }
 
-/** Runs a client's leader probes, with at most one in flight per partition. */
+/** Runs a client's leader probes. Each partition has at most one probe in flight. */
 export class LeaderProbe {
   readonly #context: ProbeContext;
   readonly #probesInFlight = new Map<string, Promise<ProbeResult | undefined>>();
   readonly #brokerRequestsInFlight = new Map<string, Promise<readonly BrokerInfo[]>>();
   /**
-   * Round-robin counter. Each probe goes to a different broker, because the previous one may also be unreachable.
+   * Round-robin counter. Each probe goes to a different broker, because the previously probed broker may also be
+   * unreachable.
    */
   #rotation = 0;
 
@@ -43,8 +44,8 @@ export class LeaderProbe {
   }
 
   /**
-   * Looks up the leader on a broker other than `avoid`, and caches it if its term is newer. Resolves with undefined
-   * if the lookup fails or there is no other broker. Never rejects.
+   * Asks a broker other than `avoid` for the partition leader. Updates the leader cache if the reported term is
+   * newer. Resolves with undefined if the lookup fails or no other broker is known. Never rejects.
    */
   findLeader(
     ref: PartitionRef,
@@ -62,8 +63,8 @@ export class LeaderProbe {
   }
 
   /**
-   * Probes the leader of a partition and aborts the overdue attempts that it supersedes. `overdue` is evaluated
-   * again after the probe returns. Never rejects.
+   * Probes for the current leader of a partition, and aborts the overdue attempts that were sent to a superseded
+   * leader. `overdue` is evaluated again after the probe returns. Never rejects.
    */
   async abortSuperseded(ref: PartitionRef, overdue: () => readonly Attempt[]): Promise<void> {
     const avoid = newestOf(overdue())?.target.address;
@@ -94,10 +95,7 @@ export class LeaderProbe {
     }
   }
 
-  /**
-   * Fetches the broker list from `address`. Concurrent probes share one request, however many partitions lost their
-   * leader.
-   */
+  /** Fetches the broker list from `address`. Concurrent probes for different partitions share one request. */
   #fetchBrokers(address: string): Promise<readonly BrokerInfo[]> {
     const inFlight = this.#brokerRequestsInFlight.get(address);
     if (inFlight !== undefined) return inFlight;
@@ -110,8 +108,8 @@ export class LeaderProbe {
   }
 
   /**
-   * Aborts an attempt and evicts its broker from the leader cache, so that other partitions do not wait for that
-   * broker too.
+   * Aborts an attempt and evicts the target broker from the leader cache, so that other partitions do not also wait
+   * for that broker.
    */
   #abort(attempt: Attempt, { leader }: ProbeResult): void {
     const { directory, cache } = this.#context;
@@ -122,15 +120,15 @@ export class LeaderProbe {
   }
 }
 
-/** Returns the attempt with the highest leader term, which already supersedes the others. */
+/** Returns the attempt whose target has the highest leader term. The targets of the other attempts are no newer. */
 function newestOf(attempts: readonly Attempt[]): Attempt | undefined {
   const terms = attempts.map(({ target }) => target.term ?? 0);
   return attempts[terms.indexOf(Math.max(...terms))];
 }
 
 /**
- * Returns whether to abort a write to a superseded leader. Aborting makes the outcome unknown, so the old leader
- * gets a grace period to respond as long as other brokers consider it alive.
+ * Returns whether to abort a write to a superseded leader. Aborting makes the write's outcome unknown. If other
+ * brokers consider the old leader alive, the old leader therefore gets a grace period to respond.
  */
 function shouldAbortWrite(write: Attempt, brokers: readonly BrokerInfo[]): boolean {
   const nowMs = performance.now();

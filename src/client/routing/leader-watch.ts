@@ -2,8 +2,8 @@
  * Monitors in-flight attempts to partition leaders. If a response is overdue, the client probes other brokers for a
  * new leader, because a hung or partitioned leader cannot report its own failure.
  *
- * An attempt that completes in time costs only one set entry. All attempts of a client share one timer, which fires
- * at most once per probe delay while attempts are in flight.
+ * The only overhead for an attempt that completes in time is one entry in a Set. All attempts of a client share one
+ * timer. While attempts are in flight, the timer fires at most once per probe delay.
  */
 import { Attempt } from '../network/attempt.js';
 import type { AttemptTarget } from '../network/attempt.js';
@@ -13,7 +13,8 @@ import type { Effect } from '../network/retry-policy.js';
 import type { PartitionRef } from '../types/types.js';
 
 /**
- * Probes another broker for a partition's leader and aborts the attempts that the result supersedes. Never rejects.
+ * Probes another broker for a partition's leader, and aborts the attempts that were sent to a superseded leader.
+ * Never rejects.
  */
 export type Probe = (ref: PartitionRef, overdue: () => readonly Attempt[]) => Promise<void>;
 
@@ -41,7 +42,8 @@ export class LeaderWatch {
   }
 
   /**
-   * Registers an attempt to which a healthy leader can take `silentMs` to respond. Call `end` when it completes.
+   * Starts monitoring an attempt. `silentMs` is the maximum expected response time of a healthy leader. Call `end`
+   * when the attempt completes.
    */
   begin(target: AttemptTarget, effect: Effect, silentMs: number): Attempt {
     const attempt = new Attempt(target, effect, firstProbeDelayMs(silentMs), performance.now());
@@ -70,7 +72,8 @@ export class LeaderWatch {
     if (this.#closed || dueMs >= this.#timerDueMs) return;
     clearTimeout(this.#timer);
     this.#timerDueMs = dueMs;
-    // Unref the timer so that it does not keep the process alive. An in-flight attempt's connection already does.
+    // Unref the timer so that it does not keep the process alive. While an attempt is in flight, its connection
+    // keeps the process alive.
     this.#timer = setTimeout(() => this.#check(), Math.max(1, Math.ceil(dueMs - nowMs))).unref();
   }
 
@@ -82,7 +85,7 @@ export class LeaderWatch {
     this.#timerDueMs = Number.POSITIVE_INFINITY;
     this.#isDeferred = !this.#isDeferred && lateMs > EVENT_LOOP_LAG_MAX_MS;
     if (this.#isDeferred) {
-      // The event loop was blocked, so let it process any responses that have arrived before probing.
+      // The event loop was blocked. Delay the probes so that pending responses are processed first.
       this.#arm(nowMs + EVENT_LOOP_LAG_MAX_MS, nowMs);
       return;
     }

@@ -1,8 +1,11 @@
-/** Client-side cache of partition leaders. An entry is replaced only by one with a higher term. */
+/** Client-side cache of partition leaders. A cached leader is replaced only by a leader with a higher term. */
 import type { LeaderHint } from '../../errors/bellwether-error.js';
 import type { PartitionRef } from '../types/types.js';
 
-/** Maximum number of cached partitions. At the limit, the oldest entry is evicted and looked up again on demand. */
+/**
+ * Maximum number of cached partitions. At the limit, the oldest entry is evicted. An evicted leader is looked up
+ * again on demand.
+ */
 export const CACHED_PARTITIONS_MAX = 65_536;
 
 /** Cached leader of a partition. */
@@ -10,9 +13,7 @@ export interface CachedLeader {
   /** Advertised address of the leader, as HOST:PORT. */
   readonly address: string;
   readonly term: number;
-  /**
-   * Whether the leader reported that it cannot reach a quorum, in which case other brokers may know a newer leader.
-   */
+  /** Whether the leader reported that it cannot reach a quorum. If so, other brokers may know a newer leader. */
   readonly isSuspect?: boolean;
 }
 
@@ -25,8 +26,8 @@ export class MetadataCache {
   }
 
   /**
-   * Caches a leader if its term is higher than the cached one (KIP-951). Accepting a stale hint could cause a
-   * redirect loop.
+   * Caches a leader if its term is higher than the cached term (KIP-951). Accepting a stale leader hint could cause
+   * a redirect loop.
    *
    * @returns Whether the cache was updated.
    */
@@ -39,8 +40,8 @@ export class MetadataCache {
   }
 
   /**
-   * Sets or clears the suspect flag if the cached leader is at `address`. A suspect leader is verified before its
-   * next use.
+   * Sets or clears `isSuspect` if the cached leader is at `address`. Before using a suspect leader, the client asks
+   * another broker whether the leader has changed.
    */
   markSuspect(ref: PartitionRef, address: string, isSuspect = true): void {
     const known = this.leader(ref);
@@ -52,7 +53,10 @@ export class MetadataCache {
     this.#leaders.delete(partitionName(ref));
   }
 
-  /** Evicts all leaders at `address`, so that other partitions do not also time out on a failed broker. */
+  /**
+   * Evicts all cache entries that point to `address`, so that requests for other partitions do not also time out on
+   * a failed broker.
+   */
   invalidateBroker(address: string): void {
     for (const [partition, leader] of this.#leaders) {
       if (leader.address === address) this.#leaders.delete(partition);
@@ -65,7 +69,7 @@ export class MetadataCache {
   }
 }
 
-/** Returns "topic/partition", which is a unique key because topic names cannot contain a slash. */
+/** Returns "topic/partition". The result is a unique key, because topic names cannot contain a slash. */
 export function partitionName({ topic, partition }: PartitionRef): string {
   return `${topic}/${partition}`;
 }

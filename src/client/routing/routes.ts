@@ -17,16 +17,16 @@ export interface RouteContext {
   readonly cache: MetadataCache;
   readonly probe: LeaderProbe;
   /**
-   * Looks up a partition's leader on one broker, without retries. The broker waits for any election in progress. If
-   * it is unresponsive, other brokers are probed, and any leader that they report is cached before this call
-   * rejects.
+   * Asks one broker for the leader of a partition. Does not retry. The broker waits for any election in progress.
+   * If the broker is unresponsive, the client probes other brokers and caches any leader that they report before
+   * this call rejects.
    */
   lookUpLeader(ref: PartitionRef, address: string, timeoutMs: number): Promise<LeaderLookupResult>;
 }
 
 /**
- * Creates a route to any broker, which moves to the next broker after a failure. Uses `avoid` only if no other
- * broker is known.
+ * Creates a route to any broker. After a failure, the route switches to the next broker. Uses `avoid` only if no
+ * other broker is known.
  */
 export function anyBroker({ directory, cache }: RouteContext, avoid?: string): Route {
   return {
@@ -45,8 +45,8 @@ export function anyBroker({ directory, cache }: RouteContext, avoid?: string): R
 
 /**
  * Creates a check that requires a majority of the known brokers to confirm an UNKNOWN_TOPIC_OR_PARTITION error. A
- * broker that is partitioned from the cluster, or has not applied the topic's creation yet, returns this error for
- * a topic that exists.
+ * single broker can return this error for an existing topic if its metadata is stale. This happens if the broker is
+ * partitioned from the cluster or has not applied the topic creation yet.
  */
 function unknownTopicCheck(directory: BrokerDirectory): NonNullable<Route['needsConfirmation']> {
   const reportedBy = new Set<string>();
@@ -61,13 +61,16 @@ function unknownTopicCheck(directory: BrokerDirectory): NonNullable<Route['needs
 /**
  * Routing behavior if no leader is cached.
  * - `leader`: look up the leader.
- * - `leader_or_any`: look up the leader. If no broker knows one, use a broker that responded with NO_LEADER,
- *   because any replica serves committed records while there is no leader.
+ * - `leader_or_any`: look up the leader. If no broker knows the leader, use a broker that responded with NO_LEADER.
+ *   Any replica can serve committed records while the partition has no leader.
  * - `any`: use any broker without a lookup.
  */
 export type Preference = 'leader' | 'leader_or_any' | 'any';
 
-/** Creates a route to a partition's leader, which uses the cached leader or looks it up. */
+/**
+ * Creates a route to a partition's leader. The route uses the cached leader, or looks up the leader on a cache
+ * miss.
+ */
 export function leaderOf(context: RouteContext, ref: PartitionRef, preference: Preference = 'leader'): Route {
   const { directory, cache } = context;
   const allowFollower = preference === 'any';
@@ -76,7 +79,7 @@ export function leaderOf(context: RouteContext, ref: PartitionRef, preference: P
    */
   let failedLookups = 0;
   let leaderless: string | undefined;
-  /** Address of the broker that failed most recently. Leader lookups avoid it. */
+  /** Address of the broker that failed most recently. Leader lookups avoid this broker. */
   let failedAt: string | undefined;
   let leader: AttemptTarget | undefined;
   const needsConfirmation = unknownTopicCheck(directory);
@@ -114,7 +117,7 @@ export function leaderOf(context: RouteContext, ref: PartitionRef, preference: P
       }
     },
     failed(address, error) {
-      if (address === undefined) return; // The leader lookup failed and has already rotated to another broker.
+      if (address === undefined) return; // The leader lookup failed and has already switched to another broker.
       failedAt = address;
       if (isBrokerUnusable(error)) cache.invalidateBroker(address);
       if (isBrokerUnusable(error) || allowFollower) rotateBroker(directory, address, error);
@@ -124,10 +127,11 @@ export function leaderOf(context: RouteContext, ref: PartitionRef, preference: P
         return;
       }
       if (isLeaderSuspect(error)) cache.markSuspect(ref, address);
-      // Without a newer leader hint, only a lookup can find the leader (AutoMQ PR #3546).
+      // The error has no newer leader hint, so a stale cache entry must be evicted to force a leader lookup (AutoMQ
+      // PR #3546).
       if (!isStale(error) || cache.leader(ref)?.address !== address) return;
       cache.invalidate(ref);
-      directory.failed(address); // This broker may be partitioned, so later calls also prefer another.
+      directory.failed(address); // The broker may be partitioned, so deprioritize it for later calls too.
     },
     needsConfirmation,
   };
@@ -139,8 +143,8 @@ function isStale({ row, reason }: BellwetherError): boolean {
 }
 
 /**
- * Verifies a suspect leader with another broker. Returns the newer leader if there is one, and otherwise the same
- * leader.
+ * Asks another broker whether a suspect leader has been replaced. Returns the new leader if so, and the suspect
+ * leader otherwise.
  */
 async function verifyLeader(
   context: RouteContext,
@@ -148,7 +152,7 @@ async function verifyLeader(
   known: CachedLeader,
   timeoutMs: number,
 ): Promise<CachedLeader> {
-  // Use at most half of the remaining time, to leave enough for the request itself.
+  // Use at most half of the remaining time, so that the request itself has time to complete.
   await context.probe.findLeader(ref, known.address, timeoutMs / 2);
   context.cache.markSuspect(ref, known.address, false);
   return context.cache.leader(ref) ?? known;
@@ -179,15 +183,15 @@ async function lookUp(
   }
 }
 
-/** Rotates to another broker if the error suggests that this one is down or partitioned from the cluster. */
+/**
+ * Switches to another broker if the error suggests that the broker at `address` is down or partitioned from the
+ * cluster.
+ */
 function rotateBroker(directory: BrokerDirectory, address: string, { row }: BellwetherError): void {
   if (row.retry === 'refresh_metadata' || row.retry === 'unknown_outcome') directory.failed(address);
 }
 
-/**
- * Converts a lookup error to one with outcome NOT_APPLIED, because the request that needed the leader was never
- * sent.
- */
+/** Sets the outcome of a leader lookup error to NOT_APPLIED, because the original request was never sent. */
 function notAppliedError(ref: PartitionRef, error: BellwetherError): BellwetherError {
   if (error.outcome === 'NOT_APPLIED') return error;
   const message = `could not find the leader of ${partitionName(ref)}: ${error.message}`;

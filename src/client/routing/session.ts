@@ -1,6 +1,6 @@
 /**
- * Shared state of one client: its connections, broker list, leader cache and lifetime. All calls go through the
- * session.
+ * Shared state of one client: its connections, broker list, leader cache and cancellation scope. All calls go
+ * through the `Session` class.
  */
 import { AdminServiceService } from '../../../gen/bellwether/v1/admin_service.js';
 import { MetadataServiceService } from '../../../gen/bellwether/v1/metadata_service.js';
@@ -39,8 +39,8 @@ import type { CallOptions, PartitionRef, RetryListener } from '../types/types.js
 const BROKERS_AGE_MAX_MS = 10_000;
 
 /**
- * Time for which an operation must fail before a process warning is emitted, in milliseconds. Applies only without
- * `onRetry`.
+ * A process warning is emitted if an operation keeps failing for this many milliseconds. Applies only if `onRetry`
+ * is not set.
  */
 const WARNING_AFTER_MS = 1000;
 
@@ -58,7 +58,8 @@ export interface CallSpec<Request, Response> {
   readonly effect: Effect;
   readonly route: Route;
   /**
-   * Time that a healthy broker can take to respond, in milliseconds, for example during a long poll. Defaults to 0.
+   * Maximum expected response time of a healthy broker in milliseconds, such as the wait time of a long poll.
+   * Defaults to 0.
    */
   readonly expectedMs?: number;
   /** Extra time to wait for the leader before probing other brokers, in milliseconds. Defaults to `expectedMs`. */
@@ -86,14 +87,14 @@ export interface StreamSpec<Request, Response> {
 
 export interface SessionOptions extends ClientCredentials {
   /**
-   * Whether fetches request decoded records in small responses instead of whole batches. Use it for a client in a
-   * process whose event loop must not be blocked by decompression.
+   * Whether fetches request small responses with decoded records instead of whole batches. Enable this option if
+   * decompression must not block the event loop of the client's process.
    */
   readonly smallFetches?: boolean;
   readonly onRetry?: RetryListener | undefined;
 }
 
-/** Internal state and request machinery of one client. */
+/** Holds the internal state of one client and executes its requests. */
 export class Session implements RouteContext, ProbeContext {
   readonly smallFetches: boolean;
   readonly directory: BrokerDirectory;
@@ -153,8 +154,8 @@ export class Session implements RouteContext, ProbeContext {
   }
 
   /**
-   * Reports a retry to `onRetry` or as a process warning. The listener runs asynchronously so that it cannot
-   * disrupt the retry loop.
+   * Reports a retry to the `onRetry` listener, or as a process warning if there is no listener. The listener runs
+   * asynchronously so that it cannot disrupt the retry loop.
    */
   readonly retried: RetryListener = (error, elapsedMs) => {
     const onRetry = this.#onRetry;
@@ -208,7 +209,7 @@ export class Session implements RouteContext, ProbeContext {
   /**
    * Returns an established connection to the broker at `address`.
    *
-   * @throws BellwetherError CONNECTION_FAILED if it cannot connect within `timeoutMs`.
+   * @throws BellwetherError CONNECTION_FAILED if the connection is not established within `timeoutMs`.
    */
   dial(address: string, timeoutMs: number): Promise<Connection> {
     this.#refreshBrokersInBackground();
@@ -231,8 +232,8 @@ export class Session implements RouteContext, ProbeContext {
   }
 
   /**
-   * Creates a cancellation scope for a long-running operation. It closes when the client closes or `signal` is
-   * aborted.
+   * Creates a cancellation scope for a long-running operation. The scope closes when the client closes or `signal`
+   * is aborted.
    *
    * @throws BellwetherError CLIENT_CLOSED if the client is already closed.
    */
@@ -241,12 +242,14 @@ export class Session implements RouteContext, ProbeContext {
     return this.#lifetime.within(signal);
   }
 
-  /** Returns the timeout for a call in milliseconds: the call's own, or the client's default. */
+  /**
+   * Returns the timeout for a call in milliseconds. Uses the client's default if the call options set no timeout.
+   */
   timeoutMs(options: CallOptions | undefined): number {
     return options?.timeoutMs === undefined ? this.#timeoutMs : checkedTimeoutMs(options.timeoutMs);
   }
 
-  /** Returns a route to any broker, preferring one other than `avoid`. */
+  /** Returns a route to any broker. The route prefers brokers other than `avoid`. */
   anyBroker(avoid?: string): Route {
     return anyBroker(this, avoid);
   }
@@ -301,7 +304,10 @@ export class Session implements RouteContext, ProbeContext {
     );
   }
 
-  /** Sends one attempt, and aborts it if the target is unresponsive and another broker has become the leader. */
+  /**
+   * Sends one attempt. Aborts the attempt if the target broker is unresponsive and another broker has become the
+   * leader.
+   */
   async #sendWatched<Request, Response>(
     { target, effect, silentMs }: WatchedAttempt,
     method: UnaryMethod<Request, Response>,
@@ -316,7 +322,10 @@ export class Session implements RouteContext, ProbeContext {
     }
   }
 
-  /** Returns the part of `timeoutMs` to allow for a leader lookup on one broker, which may wait for an election. */
+  /**
+   * Returns the timeout for a leader lookup on one broker, as a share of `timeoutMs`. The timeout allows for the
+   * broker waiting for an election.
+   */
   #lookupTimeoutMs(timeoutMs: number): number {
     return attemptTimeoutMs({
       effect: 'read',
@@ -341,13 +350,16 @@ export class Session implements RouteContext, ProbeContext {
       connection.leave();
       if (fromServiceError(error).reason === 'CONNECTION_FAILED') {
         this.#pool.discard(connection);
-        this.#brokersRefreshedAtMs = Number.NEGATIVE_INFINITY; // Refresh the broker list: the address may have changed.
+        this.#brokersRefreshedAtMs = Number.NEGATIVE_INFINITY; // Force a broker list refresh, because the broker's address may have changed.
       }
       throw error;
     }
   }
 
-  /** Awaits a leader lookup, and records the leader's address in the broker directory if its term is newer. */
+  /**
+   * Awaits a leader lookup. If the returned leader has a newer term, records the leader's address in the broker
+   * directory.
+   */
   async #recordLeaderAddress(
     ref: PartitionRef,
     pendingResponse: Promise<PartitionLeaderResponse>,
@@ -369,7 +381,7 @@ export class Session implements RouteContext, ProbeContext {
 
   /**
    * Refreshes the broker list in the background, so that the client keeps working if its bootstrap brokers fail. If
-   * the refresh fails, the known addresses are retained and the next call tries again.
+   * the refresh fails, the known addresses are retained and the next call retries the refresh.
    */
   #refreshBrokersInBackground(): void {
     if (this.#isRefreshing || performance.now() - this.#brokersRefreshedAtMs < BROKERS_AGE_MAX_MS) return;

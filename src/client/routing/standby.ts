@@ -1,7 +1,7 @@
 /**
- * Keeps standby connections to all brokers while a client is writing. After a failover, the client then needs no
- * handshake with the new leader, which would account for a fifth of the write outage, and more with TLS. Clients
- * that write only briefly or not at all open no standby connections.
+ * Keeps standby connections to all brokers while a client is writing, so that the client is already connected to
+ * the new leader after a failover. Otherwise the connection handshake would account for a fifth of the write
+ * outage, or more with TLS. Read-only clients and clients that write only briefly open no standby connections.
  */
 import { probe } from '../../wire/tcp-probe.js';
 import type { Lifetime } from '../base/lifetime.js';
@@ -9,17 +9,17 @@ import type { Lifetime } from '../base/lifetime.js';
 /** Interval between checks of the standby connections while the client is writing, in milliseconds. */
 export const STANDBY_CHECK_INTERVAL_MS = 200;
 
-/** Timeout for the TCP probe, and separately for the warm-up request, in milliseconds. */
+/** Timeout in milliseconds for each step of opening a standby connection: the TCP probe and the warm-up request. */
 const WARM_UP_TIMEOUT_MS = 1_000;
 
 /**
- * Backoff after a broker accepts the TCP connection but fails the request, for example by rejecting the client
- * certificate.
+ * Reconnect backoff in milliseconds. Applies if a broker accepts the TCP connection but the warm-up request fails,
+ * for example because the client certificate is rejected.
  */
 const FAILURE_BACKOFF_MS = 10_000;
 
 export interface StandbyContext {
-  /** Returns the addresses of the brokers to which the client is not connected. */
+  /** Returns the addresses of the brokers that the client is not connected to. */
   unconnected(): readonly string[];
   /** Sends a cheap request to establish the connection. */
   warmUp(address: string, timeoutMs: number): Promise<unknown>;
@@ -28,7 +28,7 @@ export interface StandbyContext {
 export class Standby {
   readonly #lifetime: Lifetime;
   readonly #context: StandbyContext;
-  /** Addresses that are being connected to or are in backoff. */
+  /** Addresses that have a connection attempt in progress or are in reconnect backoff. */
   readonly #pending = new Set<string>();
   #nextCheckMs: number | undefined;
 
@@ -46,8 +46,8 @@ export class Standby {
   }
 
   /**
-   * Connects to a broker. Starts with a TCP probe, because a gRPC connection attempt to an address that drops
-   * packets would keep the process alive for minutes.
+   * Connects to a broker. Sends a TCP probe first, because a gRPC connection attempt can keep the process alive for
+   * minutes if the network drops packets.
    */
   #dial(address: string): void {
     this.#pending.add(address);

@@ -28,7 +28,7 @@ export interface ClusterDescription {
   /** Percentage of all partitions that are not led by their preferred leader. */
   readonly leaderImbalancePercent: number;
   /**
-   * Leader balancing settings of the responding broker: whether balancing is enabled, and its cool-down in
+   * Leader balancing settings of the responding broker: whether balancing is enabled, and the cool-down in
    * milliseconds.
    */
   readonly leaderBalance: { readonly on: boolean; readonly coolDownMs: number };
@@ -42,21 +42,24 @@ export interface BrokerLoad {
   readonly replicaCount: number;
   /** Number of partitions for which this broker is the preferred leader (the first replica in the assignment). */
   readonly preferredLeaderCount: number;
-  /** Percentage of the broker's preferred partitions that it does not currently lead. */
+  /**
+   * Of the partitions that have this broker as their preferred leader, the percentage that this broker does not
+   * currently lead.
+   */
   readonly leaderImbalancePercent: number;
 }
 
 /**
  * Reason why a broker is not ready to take part in commits.
  * - `NOT_REGISTERED`: the broker and its data directory are not registered in the cluster metadata.
- * - `NO_CONTROLLER`: the broker has had no known controller for one second.
+ * - `NO_CONTROLLER`: no controller has been known to the broker for one second.
  * - `NO_QUORUM`: the broker has been unable to reach a majority of the brokers for one second.
  * - `DISK_SLOW`: a disk write has been pending for too long.
  * - `DRAINING`: the broker is in a controlled shutdown.
  * - `FAILED`: the broker has failed and will not recover without intervention.
  * - `DISK_FULL`: the broker rejects produce requests until disk space is freed. It still serves reads.
  * - `OLD_RELEASE`: a newer release has written data that this broker's release does not support.
- * - `DIVERGED`: other brokers have lost committed entries and elected a leader without them.
+ * - `DIVERGED`: other brokers have lost committed entries and elected a leader that lacks those entries.
  * - `UNREACHABLE`: the broker did not respond. The client sets this reason itself.
  * - `UNKNOWN`: the broker reported a reason that this SDK version does not recognize.
  */
@@ -91,7 +94,7 @@ export interface BrokerHealth {
   readonly clusterFeatureLevel?: number | undefined;
   /** Problems that need an operator's attention but do not affect readiness, such as a listener without TLS. */
   readonly warnings: readonly string[];
-  /** Free disk space in bytes. Undefined if the broker did not respond or cannot determine it. */
+  /** Free disk space in bytes. Undefined if the broker did not respond or cannot measure its free space. */
   readonly diskFreeBytes?: number | undefined;
   /**
    * Earliest expiry time of the broker's certificates, in milliseconds since the Unix epoch. Undefined if the
@@ -102,11 +105,12 @@ export interface BrokerHealth {
 
 /**
  * Membership status of a broker.
- * - `ACTIVE`: the broker and its data directory are registered, and replicas can be assigned to it.
+ * - `ACTIVE`: the broker and its data directory are registered. Replicas can be assigned to the broker.
  * - `JOINING`: the cluster is waiting for the broker to start, either for the first time or with a replacement
  *   disk.
- * - `REPLACING`: the broker's disk was declared lost, and its replicas are being removed from all Raft groups.
- * - `REMOVING`: the broker's replicas are being reassigned. It leaves the cluster when it has none left.
+ * - `REPLACING`: the broker's disk was declared lost. The broker is being removed from all Raft groups.
+ * - `REMOVING`: the broker's replicas are being reassigned. The broker leaves the cluster when it has no replicas
+ *   left.
  * - `UNKNOWN`: a status that this SDK version does not recognize.
  */
 export type BrokerStatus = 'ACTIVE' | 'JOINING' | 'REPLACING' | 'REMOVING' | 'UNKNOWN';
@@ -116,11 +120,11 @@ export interface BrokerStopCheck {
   /** Whether all partitions stay writable if the broker stops now. */
   readonly canStop: boolean;
   /**
-   * Number of partitions that would not be writable without this broker, including those that are already not
-   * writable.
+   * Number of partitions that would be unwritable if this broker stopped. Includes partitions that are already
+   * unwritable.
    */
   readonly blockedPartitions: number;
-  /** The first 100 blocked partitions. */
+  /** The first 100 partitions that would be unwritable. */
   readonly examples: readonly PartitionRef[];
 }
 
@@ -134,13 +138,13 @@ export interface BrokerDescription extends BrokerInfo {
   readonly controller: boolean;
   /** Number of partitions that this broker leads. */
   readonly leaderCount: number;
-  /** Number of replicas on this broker, including replicas that are being reassigned to or from it. */
+  /** Number of replicas on this broker. Includes replicas that a reassignment is adding or removing. */
   readonly replicaCount: number;
-  /** UUID of the broker's data directory. Undefined if none is registered. */
+  /** UUID of the broker's data directory. Undefined if no data directory is registered. */
   readonly incarnation: string | undefined;
-  /** Bellwether version that the broker runs. Undefined if the responding broker does not know it. */
+  /** Bellwether version that the broker runs. Undefined if the version is unknown to the responding broker. */
   readonly version?: string | undefined;
-  /** Highest feature level that the broker supports. Undefined if the responding broker does not know it. */
+  /** Highest feature level that the broker supports. Undefined if the level is unknown to the responding broker. */
   readonly featureLevel?: number | undefined;
   /** Active feature level of the cluster, as known to the responding broker. */
   readonly clusterFeatureLevel?: number | undefined;
@@ -148,7 +152,10 @@ export interface BrokerDescription extends BrokerInfo {
 
 /** A partition whose current replicas differ from its assignment, usually because a reassignment is in progress. */
 export interface Reassignment extends PartitionRef {
-  /** Replica assignment before the reassignment, or the current assignment if no reassignment was requested. */
+  /**
+   * Original replicas of the partition, before the reassignment. If no reassignment was requested, the current
+   * replica assignment.
+   */
   readonly replicas: readonly string[];
   /** Target replica assignment. Undefined if no reassignment was requested. */
   readonly target: readonly string[] | undefined;
@@ -164,9 +171,12 @@ export interface ReplicationMember {
   readonly broker: string;
   /** Role of the replica in the partition's Raft group. */
   readonly role: 'LEADER' | 'VOTER' | 'LEARNER' | 'UNKNOWN';
-  /** Highest log index that the replica is known to have on disk. For the leader, the last index in its log. */
+  /**
+   * Raft match index: the highest log index that the replica is known to have on disk. For the leader, this is the
+   * last index in its log.
+   */
   readonly matchIndex: number;
-  /** Number of log entries by which the replica lags behind the leader. */
+  /** Replication lag behind the leader, in log entries. */
   readonly lagEntries: number;
   /** Whether the leader considers the replica's broker to be up. */
   readonly alive: boolean;
@@ -186,7 +196,7 @@ export interface LogSummary {
   readonly partition: number;
   /** Stored size of the partition's record batches on one replica, in bytes. */
   readonly bytes: number;
-  /** Lowest offset that can be read. */
+  /** Log start offset: the lowest offset that can be read. */
   readonly logStartOffset: number;
   /** High watermark: the first offset that is not known to be committed. */
   readonly highWatermark: number;

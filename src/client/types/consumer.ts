@@ -3,12 +3,13 @@ import type { PartitionRef } from './base.js';
 import type { ConsumedRecord, ReadableRecord } from './records.js';
 
 /**
- * Position at which a consumer starts reading a partition.
+ * Start position of a consumer in a partition.
  * - A number: that offset, inclusive.
  * - `earliest`: the log start offset.
- * - `latest`: the end of the log, so that the consumer reads only records produced after it starts.
+ * - `latest`: the end of the log. The consumer reads only records that are produced after it starts.
  * - `{ timestampMs }`: the first record with a timestamp greater than or equal to this value.
- * - `committed`: the group's committed offset, or the consumer's `fallback` position if there is none.
+ * - `committed`: the group's committed offset. If the group has no committed offset, the consumer's `fallback`
+ *   position is used.
  */
 export type StartPosition = number | 'earliest' | 'latest' | 'committed' | { readonly timestampMs: number };
 
@@ -20,9 +21,9 @@ export interface ConsumedPartition extends PartitionRef {
 
 /** Options for `client.consumer` with manual partition assignment. */
 export interface ConsumerOptions {
-  /** Partitions to read, from 1 to 1000, without duplicates. */
+  /** Partitions to read. The list must contain 1 to 1000 partitions, without duplicates. */
   readonly partitions: readonly ConsumedPartition[];
-  /** Consumer group under which offsets are committed. Without a group, `commit()` is rejected. */
+  /** Consumer group to use for offset commits. Without a group, `commit()` is rejected. */
   readonly group?: string;
   /**
    * Start position for a partition that has no committed offset (Kafka: `auto.offset.reset`). Defaults to
@@ -30,26 +31,26 @@ export interface ConsumerOptions {
    */
   readonly fallback?: 'earliest' | 'latest';
   /**
-   * Group generation of this consumer, used for fencing. After a later generation has committed, this consumer's
-   * commits fail with FENCED_GENERATION, so a replaced consumer cannot rewind the offsets.
+   * Group generation of this consumer, used for fencing. After a consumer with a later generation has committed,
+   * this consumer's commits fail with FENCED_GENERATION. A replaced consumer therefore cannot rewind the offsets.
    * - A number from 0 to 2^31 - 1: a generation that the application tracks itself.
-   * - `claim`: when the first iteration starts, the consumer takes over its partitions at their committed offsets
-   *   with the next generation, which fences the previous consumer. Records that the previous consumer processed
-   *   but did not commit are read again.
+   * - `claim`: when the first iteration starts, the consumer claims the next generation for its partitions and
+   *   starts at their committed offsets. The claim fences the previous consumer. Records that the previous consumer
+   *   processed but did not commit are read again.
    *
-   * By default, commits carry no generation. A partition rejects such commits once it has stored a generation for
-   * the group.
+   * By default, commits carry no generation. Once a partition has stored a generation for the group, it rejects
+   * commits that carry no generation.
    */
   readonly generation?: number | 'claim';
   /**
-   * Interval at which the offsets of processed records are committed automatically, in milliseconds, from 10 ms to
-   * 1 hour. By default, auto-commit is disabled and only `commit()` commits offsets.
+   * Auto-commit interval in milliseconds, from 10 ms to 1 hour. Auto-commit commits the offsets of processed
+   * records. By default, auto-commit is disabled and only `commit()` commits offsets.
    */
   readonly autoCommitIntervalMs?: number;
   /**
-   * Maximum number of bytes to prefetch across all partitions, from 64 KiB to 1 GiB. Defaults to 8 MiB. The limit
-   * is soft, so that a larger batch can still be read. In addition, gRPC buffers up to 16 responses of `maxBytes`
-   * for each partition.
+   * Maximum number of bytes to prefetch across all partitions, from 64 KiB to 1 GiB. Defaults to 8 MiB. This is a
+   * soft limit: a batch that exceeds it can still be read. In addition, gRPC buffers up to 16 responses of
+   * `maxBytes` for each partition.
    */
   readonly prefetchBytes?: number;
   /**
@@ -58,11 +59,13 @@ export interface ConsumerOptions {
    */
   readonly maxBytes?: number;
   /**
-   * Whether to stop when every partition has been read up to the high watermark that it had at the start of the
+   * Whether to stop at the end of the log. The end of each partition is its high watermark at the start of the
    * iteration. Defaults to false.
    */
   readonly untilEnd?: boolean;
-  /** Signal that stops the iteration without an error. No more records are delivered after it is aborted. */
+  /**
+   * Signal that stops the iteration without an error. No more records are delivered after the signal is aborted.
+   */
   readonly signal?: AbortSignal;
   /**
    * Maximum time that a partition can be without a leader before the iteration fails, in milliseconds. Defaults to
@@ -81,20 +84,27 @@ export interface GroupConsumerOptions extends Pick<
   'fallback' | 'prefetchBytes' | 'maxBytes' | 'signal' | 'timeoutMs'
 > {
   /**
-   * Topics to subscribe to, from 1 to 1000. A RegExp subscribes to all matching topics, including topics that are
-   * created later. It never matches internal topics, whose names start with two underscores.
+   * Topics to subscribe to. The list must contain 1 to 1000 entries. A RegExp subscribes to all matching topics,
+   * including topics that are created later. A RegExp never matches internal topics (names that start with two
+   * underscores).
    */
   readonly topics: readonly (string | RegExp)[];
   /** Name of the consumer group. SDK consumers and Kafka clients cannot be members of the same group. */
   readonly group: string;
   /**
-   * Interval at which the offsets of processed records are committed automatically, in milliseconds, from 10 ms to
-   * 1 hour. Defaults to 1000.
+   * Auto-commit interval in milliseconds, from 10 ms to 1 hour. Auto-commit commits the offsets of processed
+   * records. Defaults to 1000.
    */
   readonly autoCommitIntervalMs?: number;
-  /** Callback that receives the member's new assignment, before any record from those partitions is delivered. */
+  /**
+   * Rebalance callback that receives the member's new assignment. Called before any record from the assigned
+   * partitions is delivered.
+   */
   readonly onAssigned?: (partitions: readonly PartitionRef[]) => void;
-  /** Callback that receives the revoked partitions, after the offsets of processed records have been committed. */
+  /**
+   * Rebalance callback that receives the revoked partitions. Called after the offsets of processed records have
+   * been committed.
+   */
   readonly onRevoked?: (partitions: readonly PartitionRef[]) => void;
 }
 
@@ -102,7 +112,7 @@ export interface GroupConsumerOptions extends Pick<
 export interface ConsumedBatch extends PartitionRef {
   /** Offset of the first record in the batch. */
   readonly baseOffset: number;
-  /** Offset at which to continue reading after this batch. */
+  /** Next offset to read after this batch. */
   readonly nextOffset: number;
   /** Number of offsets that the batch spans. A batch in a compacted topic can contain fewer records. */
   readonly recordCount: number;
@@ -111,8 +121,8 @@ export interface ConsumedBatch extends PartitionRef {
   /** Log start offset of the partition when the broker sent the batch. */
   readonly logStartOffset: number;
   /**
-   * Decodes and returns the records of the batch. Keys and values are views of the batch's buffer. Copy any that
-   * you retain, or the whole batch stays in memory.
+   * Decodes and returns the records of the batch. Keys and values are views of the batch's buffer, so retaining one
+   * keeps the whole batch in memory. Copy the keys and values that you need to keep.
    *
    * @throws BellwetherError CORRUPT_RECORD_BATCH if the batch cannot be decoded, or UNSUPPORTED_RECORD_BATCH if its
    * compression codec is unknown. The error metadata contains `topic`, `partition`, `offset` and `next_offset`. To
@@ -124,10 +134,10 @@ export interface ConsumedBatch extends PartitionRef {
 /** A consumed record together with its topic and partition. */
 export interface PartitionRecord extends ConsumedRecord, PartitionRef {}
 
-/** Handler for `eachMessage`, called once per record. If it returns a promise, the consumer awaits it. */
+/** Handler for `eachMessage`, called once per record. The consumer awaits any promise that the handler returns. */
 export type MessageHandler = (record: PartitionRecord & ReadableRecord) => unknown;
 
-/** Handler for `eachBatch`, called once per batch. If it returns a promise, the consumer awaits it. */
+/** Handler for `eachBatch`, called once per batch. The consumer awaits any promise that the handler returns. */
 export type BatchHandler = (batch: ConsumedBatch) => unknown;
 
 /** Options for `eachMessage` and `eachBatch`. */
@@ -141,12 +151,12 @@ export interface HandlerOptions {
 
 /**
  * Reads records from partitions. Failovers are transparent: the consumer resumes at the next offset, without
- * duplicates or gaps. Only one iteration can be active at a time. A new iteration resumes each partition at the
- * position where the previous one stopped.
+ * duplicates or gaps. Only one iteration can be active at a time. A new iteration resumes each partition where the
+ * previous iteration stopped.
  *
- * `commit()` commits every delivered record, including the current record or batch, so call it after processing.
- * Auto-commit treats a record as processed only when the next one is requested. If the consumer crashes, the record
- * that it was processing is therefore read again.
+ * `commit()` commits every delivered record, including the current record or batch. Call it only after you have
+ * processed the current record or batch. Auto-commit treats a record as processed only when the next record is
+ * requested. After a crash, the record that was being processed is therefore read again (at-least-once delivery).
  *
  * An iteration can throw these errors:
  *
@@ -169,12 +179,14 @@ export interface Consumer {
   /** Iterates over individual records. Equivalent to `records()`. */
   [Symbol.asyncIterator](): AsyncIterator<PartitionRecord & ReadableRecord, void, undefined>;
   /**
-   * Calls `handler` for every record. Resolves after the consumer is closed, is aborted or reaches the end of the
-   * log with `untilEnd`, and all running handlers have finished.
+   * Calls `handler` for every record. Consumption stops when the consumer is closed or aborted, or when it reaches
+   * the end of the log with `untilEnd`. The promise resolves after consumption has stopped and all running handlers
+   * have finished.
    *
-   * If the handler throws, the consumer stops delivering records, waits for the other running handlers, commits the
-   * processed records if auto-commit is enabled, and rejects with the handler's error. The failed record is
-   * delivered again when consumption resumes. `commit()` does not include a record until its handler has finished.
+   * If the handler throws, the consumer stops delivering records and waits for the other running handlers. It then
+   * commits the processed records if auto-commit is enabled, and the promise rejects with the handler's error. The
+   * failed record is delivered again when consumption resumes. `commit()` does not include a record until the
+   * record's handler has finished.
    */
   eachMessage(handler: MessageHandler, options?: HandlerOptions): Promise<void>;
   /**
@@ -183,9 +195,9 @@ export interface Consumer {
    */
   eachBatch(handler: BatchHandler, options?: HandlerOptions): Promise<void>;
   /**
-   * Closes the consumer permanently. Resolves after the current record has been processed, auto-commit (if enabled)
-   * has committed it, and a subscribed consumer has left its group. Do not await this method inside a handler or
-   * the body of the loop, because that deadlocks.
+   * Closes the consumer permanently. Waits for the current record to be processed, and commits it if auto-commit is
+   * enabled. A subscribed consumer then leaves its group. Do not await this method inside a handler or inside the
+   * iteration loop, because that causes a deadlock.
    */
   close(): Promise<void>;
   /** Suspends delivery from the given partitions, starting with the next record, until `resume` is called. */
@@ -194,21 +206,27 @@ export interface Consumer {
   resume(partitions: readonly PartitionRef[]): void;
   /** Sets the offset of the next record to deliver from a partition. */
   seek(partition: PartitionRef, offset: number): void;
-  /** Returns the offset of the next record to deliver from a partition, or undefined if it is not known yet. */
+  /**
+   * Returns the offset of the next record to deliver from a partition, or undefined if the position is not known
+   * yet.
+   */
   position(partition: PartitionRef): number | undefined;
   /**
-   * Returns the partition's high watermark, as of the last broker response, minus the consumer's position. Returns
-   * undefined if either is not known yet.
+   * Returns the consumer lag of a partition: the high watermark minus the consumer's position. The high watermark
+   * comes from the last broker response. Returns undefined if the high watermark or the position is not known yet.
    */
   lag(partition: PartitionRef): number | undefined;
-  /** Group generation of this consumer. Undefined if it uses no generation, or has not yet claimed its group. */
+  /**
+   * Group generation of this consumer. Undefined if the consumer does not use generations or has not claimed a
+   * generation yet.
+   */
   readonly generation: number | undefined;
   /**
    * Commits offsets for the consumer group. By default, commits the position after the last delivered record of
    * each partition. Each entry in `offsets` must contain the offset of the next record to read.
    *
-   * @throws BellwetherError INVALID_REQUEST if the consumer has no group, or uses `generation: 'claim'` and has not
-   * claimed the group yet.
+   * @throws BellwetherError INVALID_REQUEST if the consumer has no group, or if it uses `generation: 'claim'` and
+   * has not claimed a generation yet.
    * @throws BellwetherError FENCED_GENERATION if another consumer has taken over the group. Stop this consumer.
    */
   commit(offsets?: readonly (PartitionRef & { readonly offset: number })[]): Promise<void>;

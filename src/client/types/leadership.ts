@@ -14,7 +14,7 @@ export interface PartitionLeader {
   readonly inSyncReplicas: readonly string[];
   /** High watermark (exclusive) as known to the responding broker. Undefined if that broker has no replica. */
   readonly highWatermark: number | undefined;
-  /** Time at which the leader took over, in milliseconds since the Unix epoch. */
+  /** Start time of the current leadership, in milliseconds since the Unix epoch. */
   readonly leaderSinceMs: number;
 }
 
@@ -25,8 +25,8 @@ export interface FailoverResult {
   /** Term of the new leader. A dry run returns the current term, because it does not start an election. */
   readonly newTerm: number;
   /**
-   * Milliseconds from the acceptance of the request to the first commit in the new term. 0 if leadership did not
-   * move.
+   * Failover duration in milliseconds, from when the broker accepted the request until the first commit in the new
+   * term. The value is 0 if leadership did not move.
    */
   readonly failoverMs: number;
   /**
@@ -42,13 +42,13 @@ export interface FailoverResult {
 
 /** Result of `Admin.transferLeadership`. */
 export interface TransferResult {
-  /** ID of the leader after the transfer. This broker has committed an entry in its term. */
+  /** ID of the leader after the transfer. This leader has already committed an entry in its term. */
   readonly leader: string;
   /** Term of the leader after the transfer. */
   readonly term: number;
   /**
-   * Milliseconds from the acceptance of the request to the first commit in the new term. 0 if leadership did not
-   * move.
+   * Transfer duration in milliseconds, from when the broker accepted the request until the first commit in the new
+   * term. The value is 0 if leadership did not move.
    */
   readonly transferMs: number;
   /** `ALREADY_MOVED` if the target was already the leader, and `MOVED` otherwise. */
@@ -60,9 +60,9 @@ export interface TransferResult {
 /**
  * Cause of a leader change.
  * - `CREATED`: the partition was created and got its first leader.
- * - `CONNECTION_LOST`: the connection to the leader closed, because its process exited or its host reset the
+ * - `CONNECTION_LOST`: the connection to the leader closed. The leader's process exited, or its host reset the
  *   connection.
- * - `HEARTBEAT_MISSED`: the leader's heartbeats timed out, because it hung or the network was partitioned.
+ * - `HEARTBEAT_MISSED`: the leader's heartbeats timed out. The leader hung, or the network was partitioned.
  * - `REQUESTED`: a client called `partitionFailover` or `transferLeadership`.
  * - `SHUTDOWN`: the leader transferred leadership during a controlled shutdown.
  * - `DISK_STALLED`: the leader stepped down because its disk stopped responding.
@@ -70,7 +70,7 @@ export interface TransferResult {
  * - `REASSIGNED`: the leader's replica was reassigned to another broker.
  * - `QUORUM_LOST`: the leader stepped down because it could not reach a quorum.
  * - `RESTARTED`: the replicas elected a leader after they restarted.
- * - `DISK_FULL`: the leader was low on disk space and another broker was not.
+ * - `DISK_FULL`: the leader was low on disk space, so leadership moved to a broker with enough space.
  * - `UNKNOWN`: the cluster could not determine the cause.
  * - `CAUSE_<n>`: a newer broker reported cause number n, which this SDK version does not recognize.
  */
@@ -95,33 +95,39 @@ export type LeadershipCause =
  */
 export interface LeadershipTimeline {
   /**
-   * Time from the last contact with the old leader until its failure was detected. Undefined if no failure was
-   * detected.
+   * Failure detection time, from the last contact with the old leader until its failure was detected. Undefined if
+   * no failure was detected.
    */
   readonly detectMs: number | undefined;
   /**
-   * Time from failure detection, or from the request to start an election, until the election was won. Undefined if
-   * unknown.
+   * Election duration. Starts when the failure is detected or an election is requested, and ends when the election
+   * is won. Undefined if unknown.
    */
   readonly electMs: number | undefined;
-  /** Time from the election to the first commit in the new term, after which the partition accepts writes. */
+  /**
+   * Time from winning the election to the first commit in the new term. The partition accepts writes after that
+   * commit.
+   */
   readonly commitMs: number;
   /** Sum of `detectMs`, `electMs` and `commitMs`. Undefined phases count as 0. */
   readonly totalMs: number;
   /**
-   * Time for which writes were blocked during a leadership transfer. Undefined if the change was not a transfer.
+   * How long writes were blocked during a leadership transfer. Undefined if the leader change was not a transfer.
    */
   readonly blockedMs: number | undefined;
   /**
-   * Time from the first commit to the first acknowledged record. Undefined if no record has been acknowledged yet,
-   * or none was acknowledged within 10 s.
+   * Time from the first commit to the first acknowledged record. Undefined until a record is acknowledged. Remains
+   * undefined if no record is acknowledged within 10 s.
    */
   readonly firstWriteMs: number | undefined;
 }
 
 /** One leader change of a partition, as recorded in the leadership history. */
 export interface LeadershipChange {
-  /** Sequence number in the cluster's leadership history. It starts at 1 and is the same on every broker. */
+  /**
+   * Sequence number in the cluster's leadership history. Sequence numbers start at 1 and are the same on every
+   * broker.
+   */
   readonly sequence: number;
   /** Topic name. */
   readonly topic: string;
@@ -131,17 +137,20 @@ export interface LeadershipChange {
   readonly leader: string;
   /** Term of the new leader. */
   readonly term: number;
-  /** ID of the previous leader. Undefined if there was none or it is unknown. */
+  /**
+   * ID of the previous leader. Undefined if the partition had no previous leader or the previous leader is unknown.
+   */
   readonly previousLeader: string | undefined;
-  /** Term of the previous leader, or 0 if there was none. */
+  /** Term of the previous leader, or 0 if the partition had no previous leader. */
   readonly previousTerm: number;
   /** Cause of the leader change. */
   readonly cause: LeadershipCause;
   /**
-   * Time of the new leader's first commit in its term, in milliseconds since the Unix epoch on that leader's clock.
+   * Time of the first commit in the new term, in milliseconds since the Unix epoch. Measured with the new leader's
+   * clock.
    */
   readonly changedAtMs: number;
-  /** Duration of each phase of the change. Undefined if the broker did not report it. */
+  /** Duration of each phase of the leader change. Undefined if the broker did not report the timings. */
   readonly timeline: LeadershipTimeline | undefined;
 }
 
@@ -160,11 +169,12 @@ export interface WatchLeadershipOptions {
   /** Topics to watch. Defaults to all topics, including topics that are created later. */
   readonly topics?: readonly string[] | undefined;
   /**
-   * Sequence number after which the watch starts, usually that of the last change received. Pass 0 to start at the
-   * beginning of the history. By default, the watch reports only new changes.
+   * The watch reports the changes after this sequence number. To resume a watch, pass the sequence number of the
+   * last change received. Pass 0 to start at the beginning of the history. By default, the watch reports only new
+   * changes.
    */
   readonly afterSequence?: number | undefined;
-  /** Signal that stops the watch. When it is aborted, the iteration completes without an error. */
+  /** Signal that stops the watch. When the signal is aborted, the iteration completes without an error. */
   readonly signal?: AbortSignal | undefined;
   /**
    * Maximum time to wait for any broker to accept the watch, in milliseconds, from 1 ms to 1 hour. Defaults to the
@@ -173,10 +183,10 @@ export interface WatchLeadershipOptions {
   readonly timeoutMs?: number | undefined;
   /**
    * Callback that is invoked once, when a broker first accepts the watch. The watch reports every change after
-   * `sequence`, so pass that value as `afterSequence` to resume a watch that has not received a change yet.
+   * `sequence`. To resume a watch that has not received a change yet, pass `sequence` as `afterSequence`.
    *
-   * `lastSequence` is the sequence number of the newest change in the history. If it is lower than `sequence`, the
-   * watch reports nothing until the history has passed `sequence`.
+   * `lastSequence` is the sequence number of the newest change in the history. If `lastSequence` is lower than
+   * `sequence`, the watch reports nothing until a change has a sequence number higher than `sequence`.
    */
   readonly onStart?: ((sequence: number, lastSequence: number | undefined) => void) | undefined;
 }
@@ -185,13 +195,13 @@ export interface WatchLeadershipOptions {
  * Reason why a replica is not the leader or cannot currently become the leader.
  * - `NOT_HEARD_FROM`: the responding broker considers the replica's broker to be down.
  * - `LAGGING`: the replica is missing committed entries.
- * - `COOLING_DOWN`: the replica recently failed or had its leadership moved away. `coolDownMs` is the remaining
- *   cool-down.
+ * - `COOLING_DOWN`: the replica recently failed, or leadership was recently moved away from it. `coolDownMs` is the
+ *   remaining cool-down.
  * - `LEARNER`: the replica is still being added and cannot vote yet.
- * - `NO_QUORUM`: the replica is eligible, but too few replicas are reachable to elect it.
+ * - `NO_QUORUM`: the replica is eligible, but too few replicas are reachable to form a quorum.
  * - `BALANCE_OFF`: the replica is the preferred leader and is eligible, but leader balancing is disabled.
- * - `BALANCE_PENDING`: the replica is the preferred leader and is eligible, and leader balancing will soon move
- *   leadership to it.
+ * - `BALANCE_PENDING`: the replica is the preferred leader and is eligible. Leader balancing will make it the
+ *   leader soon.
  * - `OBSTACLE_<n>`: a newer broker reported reason number n, which this SDK version does not recognize.
  */
 export type LeadershipObstacle =
@@ -211,18 +221,15 @@ export interface ReplicaStanding {
   /** Whether this replica is the leader. */
   readonly leads: boolean;
   /**
-   * Reasons why this replica is not the leader. Empty for the leader, and for an eligible replica that is not the
-   * preferred leader.
+   * Reasons why this replica is not the leader. The list is empty if the replica is the leader. It is also empty if
+   * the replica is eligible but is not the preferred leader.
    */
   readonly obstacles: readonly LeadershipObstacle[];
-  /**
-   * Number of log entries by which this replica lags behind the leader. Undefined if the leader could not be
-   * queried.
-   */
+  /** Replication lag behind the leader, in log entries. Undefined if the leader could not be queried. */
   readonly lagEntries: number | undefined;
   /**
-   * Remaining cool-down before leadership can move back to this replica, in milliseconds. 0 if there is no
-   * cool-down.
+   * Remaining cool-down before leadership can move back to this replica, in milliseconds. The value is 0 if no
+   * cool-down is active.
    */
   readonly coolDownMs: number;
 }
@@ -240,7 +247,8 @@ export interface LeaderExplanation {
   /** Eligibility of each replica, in assignment order. */
   readonly replicas: readonly ReplicaStanding[];
   /**
-   * Most recent leader changes, newest first and at most 8. The partition's initial leader also counts as a change.
+   * Up to 8 of the most recent leader changes, newest first. The partition's initial leader also counts as a
+   * change.
    */
   readonly changes: readonly LeadershipChange[];
 }

@@ -3,9 +3,12 @@ import type { CallOptions, CommittedOffset, PartitionRef } from './base.js';
 
 /** A consumer group's committed offset for one partition, as stored by the broker. */
 export interface StoredOffset extends CommittedOffset {
-  /** Generation of the last commit. Undefined if the group does not use generations. */
+  /** Group generation of the last offset commit. Undefined if the group does not use generations. */
   readonly generation: number | undefined;
-  /** Time at which the leader accepted the commit, in milliseconds since the Unix epoch on the leader's clock. */
+  /**
+   * Time of the offset commit, in milliseconds since the Unix epoch. Measured with the leader's clock when the
+   * leader accepted the commit.
+   */
   readonly committedAtMs: number;
 }
 
@@ -26,11 +29,14 @@ export interface GroupSummary {
   readonly state: GroupState;
   /** Number of members in the group. */
   readonly memberCount: number;
-  /** Number of partitions for which the group has a committed offset. */
+  /** Number of partitions that have a committed offset for this group. */
   readonly partitionCount: number;
   /** Total consumer lag in records. Records that have been deleted are not counted. */
   readonly lag: number;
-  /** Time of the group's last commit, in milliseconds since the Unix epoch, or 0 if it has never committed. */
+  /**
+   * Time of the group's last offset commit, in milliseconds since the Unix epoch. The value is 0 if the group has
+   * never committed.
+   */
   readonly committedAtMs: number;
 }
 
@@ -54,9 +60,9 @@ export interface GroupMember {
    * Instance ID of a Kafka client that uses static membership (`group.instance.id`). Undefined for other members.
    */
   readonly instanceId: string | undefined;
-  /** Client ID of the member. Undefined if the client did not send one. */
+  /** Client ID of the member. Undefined if the client did not send a client ID. */
   readonly clientId: string | undefined;
-  /** Address from which the member is connected. */
+  /** Network address of the member's client. */
   readonly host: string;
   /** Partitions assigned to the member. Empty during a rebalance. */
   readonly partitions: readonly PartitionRef[];
@@ -65,21 +71,22 @@ export interface GroupMember {
 /** Options for `client.commitOffsets`. */
 export interface CommitOptions extends CallOptions {
   /**
-   * Generation of the committing consumer, from 0 to 2^31 - 1. A partition rejects a generation that is lower than
-   * the stored one, so a replaced consumer cannot rewind the offset. Omit it if the group does not use generations.
-   * A partition that has stored a generation rejects commits without one.
+   * Group generation of the committing consumer, from 0 to 2^31 - 1. A partition rejects a commit with a generation
+   * lower than the stored generation, so a replaced consumer cannot rewind the offset. Omit this option if the
+   * group does not use generations. Once a partition has stored a generation, it rejects commits that carry no
+   * generation.
    */
   readonly generation?: number | undefined;
   /**
-   * Whether to claim `generation` exclusively. The generation must then be higher than the stored one, so only one
-   * of two consumers that claim the same generation succeeds. A claim with an unknown outcome is not retried,
-   * because a successful first attempt would fence the retry. Defaults to false.
+   * Whether to claim `generation` exclusively. A claim succeeds only if `generation` is higher than the stored
+   * generation. If two consumers claim the same generation, only one succeeds. A claim with an unknown outcome is
+   * not retried, because the retry would be fenced if the first attempt succeeded. Defaults to false.
    */
   readonly claim?: boolean | undefined;
 }
 
 /** Options for `Admin.deleteGroup`. */
 export interface DeleteGroupOptions extends CallOptions {
-  /** Topic whose committed offsets to delete. Defaults to all topics. */
+  /** Deletes only the committed offsets for this topic. Defaults to all topics. */
   readonly topic?: string | undefined;
 }

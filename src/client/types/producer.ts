@@ -8,23 +8,23 @@ export type Compression = 'none' | 'gzip' | 'zstd';
 
 /** Options for `client.producer`. */
 export interface ProducerOptions {
-  /** Acknowledgment level that a record must reach before its send resolves. Defaults to 'all'. */
+  /** Acknowledgment level to wait for before a send resolves (Kafka: `acks`). Defaults to 'all'. */
   readonly acks?: Acks;
   /**
    * Maximum batch size in bytes before compression, from 1024 to 1048576. Defaults to 524288. If a batch exceeds
-   * the topic's `max_message_bytes`, the producer splits it and builds smaller batches for five minutes, then tries
-   * this size again.
+   * the topic's `max_message_bytes`, the producer splits the batch and lowers its batch size. The configured size
+   * is restored after five minutes.
    */
   readonly batchBytes?: number;
   /**
    * Time that a partially filled batch waits for more records, in milliseconds, from 0 to 60000 (Kafka:
-   * `linger.ms`). Defaults to 0, which sends a batch as soon as the stream to its leader has capacity. Batches
-   * still grow under load.
+   * `linger.ms`). Defaults to 0. With the default, a batch is sent as soon as the stream to the leader has
+   * capacity, so batches still grow under load.
    */
   readonly lingerMs?: number;
   /**
-   * Maximum number of bytes of queued and in-flight records, from 1 MiB to 1 GiB (Kafka: `buffer.memory`). Defaults
-   * to 32 MiB.
+   * Maximum total size of queued and in-flight records in bytes, from 1 MiB to 1 GiB (Kafka: `buffer.memory`).
+   * Defaults to 32 MiB.
    */
   readonly bufferBytes?: number;
   /**
@@ -40,14 +40,14 @@ export interface ProducerOptions {
 export interface OutgoingRecord extends ProducerRecord {
   /**
    * Target partition. By default, a record with a key is partitioned by the key's murmur2 hash, as in Kafka.
-   * Records without a key go to the same partition until their batch is complete (sticky partitioning).
+   * Records without a key go to the same partition until the current batch is complete (sticky partitioning).
    */
   readonly partition?: number | undefined;
 }
 
 /** Partition and offset of an acknowledged record. */
 export interface RecordPlace {
-  /** Partition to which the record was appended. */
+  /** Partition that contains the record. */
   readonly partition: number;
   /** Offset of the record, or -1 if `acks` is 0. */
   readonly offset: number;
@@ -56,10 +56,11 @@ export interface RecordPlace {
 }
 
 /**
- * A range of acknowledged records from one `sendAll` call that were appended in one batch, at consecutive offsets.
+ * A range of acknowledged records from one `sendAll` call. The records were appended in one batch and have
+ * consecutive offsets.
  */
 export interface AppendedRange {
-  /** Partition to which the records were appended. */
+  /** Partition that contains the records. */
   readonly partition: number;
   /** Offset of the first record, or -1 if `acks` is 0. */
   readonly baseOffset: number;
@@ -69,19 +70,22 @@ export interface AppendedRange {
   readonly term: number;
 }
 
-/** Result for consecutive records of a `sendAllSettled` call that succeeded or failed together. */
+/**
+ * Result for a range of consecutive records in a `sendAllSettled` call. All records in the range have the same
+ * outcome.
+ */
 export interface SettledRange {
   /** Partition of the records. Undefined if they failed before a partition was chosen. */
   readonly partition: number | undefined;
-  /** Offset of the first record in the range, or -1 if `acks` is 0 or the records failed. */
+  /** Offset of the first record in the range. The value is -1 if `acks` is 0 or the records failed. */
   readonly baseOffset: number;
   /** Number of records in the range. */
   readonly recordCount: number;
   /** Term of the leader that appended the records, or 0 if the records failed. */
   readonly term: number;
   /**
-   * Error with which the records failed, or undefined if they were acknowledged. Check `error.outcome` to see
-   * whether they may be in the log.
+   * Error that caused the records to fail, or undefined if the records were acknowledged. Check `error.outcome` to
+   * see whether failed records may be in the log.
    */
   readonly error: BellwetherError | undefined;
 }
@@ -90,18 +94,17 @@ export interface SettledRange {
  * Sends records in batches. The producer opens one stream to each leader and keeps several batches per partition in
  * flight.
  *
- * With `acks: 'all'`, the producer is idempotent: the acknowledged records of a partition are appended once and in
- * the order in which they were sent, even across retries and failovers. With `acks` 0 or 1, only batches that are
- * known not to have been appended are retried, and a retry can reorder records. Retries stop after
- * `deliveryTimeoutMs`.
+ * With `acks: 'all'`, the producer is idempotent. Acknowledged records are appended exactly once and in send order
+ * within each partition, even across retries and failovers. With `acks` 0 or 1, a batch is retried only if it is
+ * known not to have been appended, and a retry can reorder records. Retries stop after `deliveryTimeoutMs`.
  */
 export interface Producer extends AsyncDisposable {
   /**
-   * Sends one record and resolves when it is acknowledged. If the buffer is full, the call first waits for buffer
-   * space, in FIFO order.
+   * Sends one record and resolves when the record is acknowledged. If the buffer is full, calls wait for buffer
+   * space in FIFO order (backpressure).
    *
    * @throws BellwetherError SEND_BUFFER_FULL if too many calls are already waiting for buffer space. Await some of
-   * them first.
+   * the earlier calls first.
    * @throws BellwetherError SEND_TIMEOUT, NO_LEADER or another reason with outcome NOT_APPLIED: the record is not
    * in the log.
    * @throws BellwetherError RECORD_BATCH_TOO_LARGE if the record alone exceeds the topic's size limit (outcome
@@ -111,24 +114,24 @@ export interface Producer extends AsyncDisposable {
    */
   send(topic: string, record: OutgoingRecord): Promise<RecordPlace>;
   /**
-   * Sends one record like `send`, but returns undefined if the record cannot be buffered immediately, because the
-   * buffer is full or the topic's metadata has not been fetched yet.
+   * Non-blocking variant of `send`. Returns undefined without sending the record if the buffer is full or the
+   * topic's metadata has not been fetched yet.
    */
   trySend(topic: string, record: OutgoingRecord): Promise<RecordPlace> | undefined;
   /**
-   * Sends several records with a single promise, which is faster than calling `send` for each. Resolves with their
-   * partitions and offsets when all are acknowledged.
+   * Sends several records and returns a single promise. This is faster than calling `send` for each record.
+   * Resolves with the partitions and offsets when all records are acknowledged.
    *
-   * @throws BellwetherError INVALID_REQUEST or RECORD_BATCH_TOO_LARGE if a record is invalid or too large for any
-   * topic. `metadata.record` is its index, and no record has been sent.
-   * @throws BellwetherError The error of the first record that failed, with the same reasons as `send`. Its outcome
-   * applies only to that record, and other records may have been appended. Use `sendAllSettled` to retry only the
-   * failed records.
+   * @throws BellwetherError INVALID_REQUEST or RECORD_BATCH_TOO_LARGE if a record is invalid or exceeds the size
+   * limit that applies to all topics. `metadata.record` is the index of that record. No record has been sent.
+   * @throws BellwetherError The error of the first record that failed, with the same reasons as `send`. The error's
+   * outcome applies only to that record. Other records may have been appended. Use `sendAllSettled` to retry only
+   * the failed records.
    */
   sendAll(topic: string, records: readonly OutgoingRecord[]): Promise<readonly AppendedRange[]>;
   /**
-   * Sends several records and resolves when each has succeeded or failed. The returned ranges cover the records in
-   * input order. A record that fails does not prevent later records from being sent.
+   * Sends several records and resolves when every record has succeeded or failed. The returned ranges cover the
+   * records in input order. A failed record does not stop later records from being sent.
    */
   sendAllSettled(topic: string, records: readonly OutgoingRecord[]): Promise<readonly SettledRange[]>;
   /**
@@ -141,7 +144,7 @@ export interface Producer extends AsyncDisposable {
    * using` calls it automatically.
    */
   close(): Promise<void>;
-  /** Number of bytes of queued and in-flight records. */
+  /** Total size of queued and in-flight records in bytes. */
   readonly bufferedBytes: number;
 }
 
@@ -149,6 +152,6 @@ export interface Producer extends AsyncDisposable {
 export interface ProducerIdentity {
   /** Producer ID, unique within the cluster. */
   readonly producerId: number;
-  /** Initial producer epoch. The producer increments it whenever it resets its sequence number to 0. */
+  /** Initial producer epoch. The producer increments the epoch whenever it resets its sequence number to 0. */
   readonly producerEpoch: number;
 }

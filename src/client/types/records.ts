@@ -19,7 +19,9 @@ export interface OutgoingHeader {
   readonly value?: Payload | null | undefined;
 }
 
-/** Headers of a record to produce: an object that maps keys to values, or an array if keys repeat. */
+/**
+ * Headers of a record to produce. Use an object that maps keys to values, or use an array to allow duplicate keys.
+ */
 export type OutgoingHeaders =
   | readonly OutgoingHeader[]
   | Readonly<Record<string, Payload | null | undefined>>;
@@ -44,7 +46,7 @@ export interface ConsumedRecord {
   readonly key: Uint8Array | undefined;
   /** Record value, or undefined for a tombstone. */
   readonly value: Uint8Array | undefined;
-  /** Record headers, in the order in which they were produced. */
+  /** Record headers, in their original order. */
   readonly headers: readonly RecordHeader[];
   /** Record timestamp in milliseconds since the Unix epoch. */
   readonly timestampMs: number;
@@ -68,7 +70,9 @@ export interface ReadableRecord extends ConsumedRecord {
 }
 
 /**
- * Acknowledgment level of a produce request. The leader responds immediately (0), after its own fsync (1), or after
- * a quorum of replicas has fsynced ('all').
+ * Acknowledgment level of a produce request. Determines when the leader responds.
+ * - `0`: immediately.
+ * - `1`: after the leader has fsynced the batch.
+ * - `'all'`: after a quorum of replicas has fsynced the batch.
  */
 export type Acks = 0 | 1 | 'all';

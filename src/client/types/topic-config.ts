@@ -1,7 +1,7 @@
 /** Public SDK types for topic configs. */
 import type { TopicInfo } from './base.js';
 
-/** Names of all topic configs, in the order in which brokers describe them. */
+/** Names of all topic configs, in the order that brokers return them. */
 export const TOPIC_CONFIG_NAMES = [
   'retention_bytes',
   'retention_ms',
@@ -17,27 +17,27 @@ export const TOPIC_CONFIG_NAMES = [
 ] as const;
 
 /**
- * Name of a topic config. Names follow Kafka's, with underscores in place of dots.
- * - `retention_bytes`: size limit of a partition. The oldest records are deleted as long as at least this many
- *   bytes remain. Defaults to -1 (no limit).
+ * Name of a topic config. The names are based on Kafka's config names, with underscores in place of dots.
+ * - `retention_bytes`: retention size of a partition. The oldest records are deleted, but at least this many bytes
+ *   are retained. Defaults to -1 (no limit).
  * - `retention_ms`: maximum age of a record, based on its timestamp. -1 means no limit. Defaults to 604800000 (7
  *   days).
  * - `segment_bytes`: size of a log segment, from 1 MiB to 2147483647. Defaults to 64 MiB.
  * - `max_message_bytes`: maximum size of a record batch, from 61 to 1048576. Defaults to 1048576.
  * - `min_insync_replicas`: minimum number of in-sync replicas for a produce request with acks 'all', from 1 to 7. A
  *   value above the replication factor is rejected. Defaults to 1.
- * - `offsets_retention_ms`: time after a consumer group's last commit to a partition at which its committed offset
- *   expires. Defaults to -1 (never). Set it higher than the longest time for which the topic is idle, or waiting
- *   groups lose their offsets.
- * - `cleanup_policy`: 0 (`delete`, the default) applies the retention limits, 1 (`compact`) retains the latest
- *   record for each key, and 2 does both.
- * - `delete_retention_ms`: time for which a tombstone is retained after the records that it deletes have been
- *   removed. Defaults to 86400000 (1 day).
- * - `min_cleanable_dirty_percent`: percentage of a partition that must be uncompacted before the log cleaner
- *   compacts it (Kafka: `min.cleanable.dirty.ratio`). Defaults to 50.
+ * - `offsets_retention_ms`: retention time of a committed offset, measured from the consumer group's last commit to
+ *   the partition. Defaults to -1 (offsets never expire). The value should exceed the topic's longest idle period.
+ *   Otherwise, groups that are waiting for new records lose their offsets.
+ * - `cleanup_policy`: 0 (`delete`, the default) applies the retention limits. 1 (`compact`) retains the latest
+ *   record for each key. 2 combines `delete` and `compact`.
+ * - `delete_retention_ms`: retention time of a tombstone, measured from the removal of the earlier records with the
+ *   same key. Defaults to 86400000 (1 day).
+ * - `min_cleanable_dirty_percent`: minimum uncompacted percentage of a partition that triggers log compaction
+ *   (Kafka: `min.cleanable.dirty.ratio`). Defaults to 50.
  * - `min_compaction_lag_ms`: minimum age of a record before log compaction can remove it. Defaults to 0.
- * - `message_timestamp_type`: 0 (`CreateTime`, the default) keeps the producer's timestamp, and 1 (`LogAppendTime`)
- *   uses the time at which the leader appended the record.
+ * - `message_timestamp_type`: 0 (`CreateTime`, the default) keeps the producer's timestamp. 1 (`LogAppendTime`)
+ *   uses the leader's append time.
  */
 export type TopicConfigName = (typeof TOPIC_CONFIG_NAMES)[number];
 

@@ -46,8 +46,7 @@ export type {
 } from './records.js';
 
 /**
- * Paths of the PEM files for TLS. The client reloads the files when they change, without closing existing
- * connections.
+ * Paths of the PEM files for TLS. The client reloads the files when they change. Existing connections stay open.
  */
 export interface TlsOptions {
   /** CA certificate that signed the broker certificates. Defaults to Node's trusted CAs. */
@@ -69,15 +68,15 @@ export interface ConnectOptions {
   /** Authentication token from `Admin.createToken`. Without TLS, the token is sent in plaintext. */
   readonly token?: string;
   /**
-   * Callback that is invoked before each retry, and once when a call has had no response for one second. It can be
-   * invoked many times within a few seconds.
+   * Callback that is invoked before each retry. It is also invoked once if a call has had no response for one
+   * second. It can be invoked many times within a few seconds.
    *
-   * The callback receives the error and the elapsed time of the call, the stream or the producer's oldest pending
-   * batch. The elapsed time excludes expected waits, such as a long poll. The callback runs asynchronously and does
-   * not delay the retry. An exception that it throws is uncaught.
+   * The callback receives the error and the elapsed time of the operation. For a producer, the elapsed time is that
+   * of the oldest pending batch. The elapsed time excludes expected waits, such as a long poll. The callback runs
+   * asynchronously and does not delay the retry. If the callback throws, the error becomes an uncaught exception.
    *
-   * Without this callback, the client emits a process warning when an operation has been failing for one second, at
-   * most once per minute.
+   * Without this callback, the client emits a process warning when an operation has been failing for one second. At
+   * most one warning is emitted per minute.
    */
   readonly onRetry?: RetryListener;
 }
@@ -100,9 +99,9 @@ export interface ClusterMetadata {
 /** Options for `client.partitionLeader`. */
 export interface PartitionLeaderOptions extends CallOptions {
   /**
-   * Whether to make the lookup linearizable. The leader itself then responds after a quorum has confirmed its
-   * leadership, and the returned high watermark covers every record acknowledged with acks 'all' before the call.
-   * Defaults to false.
+   * Whether to make the lookup a linearizable read. The leader then serves the lookup after a quorum has confirmed
+   * its leadership (ReadIndex). The returned high watermark covers every record that was acknowledged with acks
+   * 'all' before the call. Defaults to false.
    */
   readonly linearizable?: boolean;
 }
@@ -114,28 +113,34 @@ export interface FailoverRequest extends PartitionRef {
    * `ALREADY_MOVED`.
    */
   readonly failedLeader: string;
-  /** Expected current term of the partition. If it is set and does not match, the call fails with FENCED_TERM. */
+  /**
+   * Expected current term of the partition. If the actual term differs, the call fails with FENCED_TERM. By
+   * default, the term is not checked.
+   */
   readonly expectedTerm?: number | undefined;
   /** ID of the broker that should become leader. Defaults to the most suitable in-sync follower. */
   readonly target?: string | undefined;
   /**
-   * Maximum time for which the old leader can block writes during the transfer, in milliseconds, from 1 to 10000.
-   * Defaults to 1000. If the transfer takes longer, it is aborted.
+   * Maximum time that the old leader can block writes during the transfer, in milliseconds, from 1 to 10000.
+   * Defaults to 1000. A transfer that takes longer is aborted.
    */
   readonly maxBlockMs?: number | undefined;
-  /** Whether to only validate the request and report the broker that would become leader. Defaults to false. */
+  /**
+   * Whether to perform a dry run. A dry run validates the request and reports the broker that would become leader,
+   * but does not move leadership. Defaults to false.
+   */
   readonly dryRun?: boolean | undefined;
 }
 
 /** Options for `client.produce`. */
 export interface ProduceOptions extends CallOptions {
-  /** Acknowledgment level that the batch must reach before the call resolves. Defaults to 'all'. */
+  /** Acknowledgment level to wait for before the call resolves (Kafka: `acks`). Defaults to 'all'. */
   readonly acks?: Acks;
 }
 
 /** Result of `client.produce`. */
 export interface ProduceResult {
-  /** Partition to which the batch was appended. */
+  /** Partition that contains the batch. */
   readonly partition: number;
   /** Offset of the first record, or -1 if `acks` is 0. */
   readonly baseOffset: number;
@@ -150,8 +155,8 @@ export interface FetchOptions extends CallOptions {
   /** Maximum number of records to return, from 1 to 10000. Defaults to 500. */
   readonly maxRecords?: number;
   /**
-   * Whether to return the last batch in full, even if that exceeds `maxRecords` by up to 9999 records. The next
-   * fetch from `nextOffset` then does not transfer the same batch again. Defaults to false.
+   * Whether to return the last batch in full, so that the next fetch does not transfer the same batch again. The
+   * result can then exceed `maxRecords` by up to 9999 records. Defaults to false.
    */
   readonly wholeBatches?: boolean;
   /** Soft limit on the response size in bytes before decompression, from 1 byte to 2 MiB. Defaults to 1 MiB. */
@@ -171,15 +176,18 @@ export interface FetchResult {
   readonly records: readonly ReadableRecord[];
   /** High watermark of the partition: the first offset that is not known to be committed. */
   readonly highWatermark: number;
-  /** Lowest offset that can be read. */
+  /** Log start offset: the lowest offset that can be read. */
   readonly logStartOffset: number;
-  /** Offset at which to start the next fetch. */
+  /** Start offset for the next fetch. */
   readonly nextOffset: number;
 }
 
 /**
- * Position to look up with `listOffsets`: the log start offset ('earliest'), the high watermark ('latest'), or the
- * first record with a timestamp greater than or equal to `timestampMs`, in milliseconds since the Unix epoch.
+ * Position to look up with `listOffsets`.
+ * - `earliest`: the log start offset.
+ * - `latest`: the high watermark.
+ * - `{ timestampMs }`: the first record with a timestamp greater than or equal to this value, in milliseconds since
+ *   the Unix epoch.
  */
 export type OffsetPosition = 'earliest' | 'latest' | { readonly timestampMs: number };
 
@@ -190,7 +198,10 @@ export interface ListedOffset {
    * matching record, or the high watermark if no record matches.
    */
   readonly offset: number;
-  /** Timestamp of the record that a timestamp lookup found. Undefined if no committed record is that recent. */
+  /**
+   * Timestamp of the record that a timestamp lookup found. Undefined if no committed record is at or after the
+   * requested timestamp.
+   */
   readonly timestampMs?: number | undefined;
   /** Term of the leader that responded. */
   readonly term: number;
@@ -210,11 +221,14 @@ export interface TopicSummary {
 export interface TransferOptions extends CallOptions {
   /** ID of the broker that should become leader. Defaults to the most suitable in-sync follower. */
   readonly target?: string | undefined;
-  /** Expected current term of the partition. If it is set and does not match, the call fails with FENCED_TERM. */
+  /**
+   * Expected current term of the partition. If the actual term differs, the call fails with FENCED_TERM. By
+   * default, the term is not checked.
+   */
   readonly expectedTerm?: number | undefined;
   /**
-   * Maximum time for which the old leader can block writes during the transfer, in milliseconds, from 1 to 10000.
-   * Defaults to 1000. If the transfer takes longer, it is aborted.
+   * Maximum time that the old leader can block writes during the transfer, in milliseconds, from 1 to 10000.
+   * Defaults to 1000. A transfer that takes longer is aborted.
    */
   readonly maxBlockMs?: number | undefined;
 }
@@ -222,13 +236,13 @@ export interface TransferOptions extends CallOptions {
 /** Admin client for topics, brokers, consumer groups and users. Available as `client.admin`. */
 export interface Admin extends UserAdmin {
   /**
-   * Creates a topic. Resolves when the responding broker knows the topic and the leader of every partition. It
-   * waits for leaders for at most 2 s or half of the call's timeout, whichever is shorter, and later calls wait for
-   * any that are still missing.
+   * Creates a topic. Resolves when the responding broker has the topic's metadata and knows the leader of every
+   * partition. The wait for leaders is limited to 2 s or half of the call's timeout, whichever is shorter. If a
+   * partition has no leader by then, later calls to that partition wait for the election.
    *
-   * If the replication factor requires brokers that have not joined yet, for example during cluster startup or a
-   * disk replacement, the call waits up to half of its timeout for them. The request is not retried if its outcome
-   * is UNKNOWN, in which case the topic may exist.
+   * The replication factor may require brokers that have not joined yet, for example during cluster startup or a
+   * disk replacement. The call then waits for those brokers for up to half of its timeout. The request is not
+   * retried after an UNKNOWN outcome, and the topic may have been created.
    *
    * @throws BellwetherError TOPIC_ALREADY_EXISTS, INVALID_REPLICATION_FACTOR or INVALID_REQUEST (outcome
    * NOT_APPLIED).
@@ -239,8 +253,8 @@ export interface Admin extends UserAdmin {
       /** Number of partitions, from 1 to 10000. Defaults to the broker's default partition count, normally 1. */
       readonly partitions?: number;
       /**
-       * Replication factor, from 1 to 7 and at most the number of brokers. Defaults to 3, or to the number of
-       * brokers if there are fewer.
+       * Replication factor, from 1 to 7. Must not exceed the number of brokers. Defaults to 3, or to the number of
+       * brokers if the cluster has fewer than 3.
        */
       readonly replicationFactor?: number;
       /** Topic config overrides. See `TopicConfigName` for the names. */
@@ -279,33 +293,33 @@ export interface Admin extends UserAdmin {
   /** Returns all brokers and their status, sorted by broker ID. */
   listBrokers(options?: CallOptions): Promise<BrokerDescription[]>;
   /**
-   * Adds a broker with the inter-broker address `peerAddress` to the cluster. Its status is JOINING until it
-   * starts.
+   * Adds a broker to the cluster. `peerAddress` is the broker's inter-broker address. The broker has status JOINING
+   * until it starts.
    */
   addBroker(broker: string, peerAddress: string, options?: CallOptions): Promise<void>;
   /**
-   * Reassigns all of a broker's replicas and then removes it from the cluster. Resolves when the removal has been
-   * accepted. The removal is complete when `listBrokers` no longer returns the broker.
+   * Reassigns all of a broker's replicas and then removes the broker from the cluster. Resolves when the removal
+   * has been accepted. The removal is complete when `listBrokers` no longer returns the broker.
    */
   removeBroker(broker: string, options?: CallOptions): Promise<void>;
   /**
-   * Declares a broker's disk lost. Resolves when the replacement has been accepted. When `listBrokers` reports the
-   * broker as JOINING, start it with an empty data directory.
+   * Marks a broker's disk as lost so that the disk can be replaced. Resolves when the request has been accepted.
+   * Wait until `listBrokers` reports the broker as JOINING, then start the broker with an empty data directory.
    */
   replaceBroker(broker: string, options?: CallOptions): Promise<void>;
   /** Checks whether a broker can be stopped now without making any partition unwritable. */
   checkBrokerStop(broker: string, options?: CallOptions): Promise<BrokerStopCheck>;
   /**
-   * Starts reassigning a partition to `replicas`, of which the first is the preferred leader. The partition stays
-   * online. Resolves when the reassignment has been accepted. It is complete when `listReassignments` no longer
-   * returns the partition.
+   * Starts reassigning a partition to `replicas`. The first replica is the preferred leader. The partition stays
+   * online. Resolves when the reassignment has been accepted. The reassignment is complete when `listReassignments`
+   * no longer returns the partition.
    */
   reassignPartition(ref: PartitionRef, replicas: readonly string[], options?: CallOptions): Promise<void>;
   /** Cancels a reassignment and restores the partition's previous replica assignment. */
   cancelReassignment(ref: PartitionRef, options?: CallOptions): Promise<void>;
   /**
-   * Returns the partitions whose replicas are being reassigned or differ from their assignment, sorted by topic and
-   * partition.
+   * Returns the partitions that are being reassigned or whose current replicas differ from their assignment. The
+   * result is sorted by topic and partition.
    */
   listReassignments(options?: CallOptions): Promise<Reassignment[]>;
   /**
@@ -319,11 +333,12 @@ export interface Admin extends UserAdmin {
    * Deletes a consumer group's committed offsets and generations, and resolves with the deleted offsets. This
    * operation is idempotent.
    *
-   * Stop all of the group's consumers first. Brokers cannot detect consumers with manual partition assignment, and
-   * their next commit would recreate the group.
+   * Stop all of the group's consumers first. Brokers cannot detect a consumer that uses manual partition
+   * assignment. The next commit from such a consumer would recreate the group.
    *
    * @throws BellwetherError INVALID_REQUEST if the group has members (outcome NOT_APPLIED).
-   * @throws BellwetherError FEATURE_LEVEL_TOO_LOW if a broker may still run version 0.1.0 (outcome NOT_APPLIED).
+   * @throws BellwetherError FEATURE_LEVEL_TOO_LOW if the cluster's feature level still allows brokers that run
+   * version 0.1.0 (outcome NOT_APPLIED).
    */
   deleteGroup(group: string, options?: DeleteGroupOptions): Promise<StoredOffset[]>;
   /**
@@ -336,11 +351,11 @@ export interface Admin extends UserAdmin {
   listGroups(options?: CallOptions): Promise<GroupSummary[]>;
   /** Returns the size and offset range of each partition of a topic. Partitions without a leader are omitted. */
   describeLogs(topic: string, options?: CallOptions): Promise<LogSummary[]>;
-  /** Returns the replication progress of each replica of a partition, as known to its leader. */
+  /** Returns the replication progress of each replica of a partition, as known to the partition leader. */
   describeReplication(ref: PartitionRef, options?: CallOptions): Promise<Replication>;
   /**
    * Permanently deletes the records before `beforeOffset` on all replicas. 'latest' deletes all committed records.
-   * Resolves with the new log start offset after a quorum has stored it on disk.
+   * Resolves with the new log start offset after a quorum of replicas has persisted that offset.
    */
   deleteRecords(
     ref: PartitionRef,
@@ -352,15 +367,15 @@ export interface Admin extends UserAdmin {
 /**
  * A client for one Bellwether cluster. All methods report failures as `BellwetherError`.
  *
- * A request that failed with a retriable error and was not applied is retried until the call times out. A request
- * with an unknown outcome is retried only if it is idempotent, such as a read, a failover or an offset commit.
+ * After a retriable error with outcome NOT_APPLIED, the client retries the request until the call times out. After
+ * an UNKNOWN outcome, the client retries only idempotent requests, such as reads, failovers and offset commits.
  */
 export interface BellwetherClient extends AsyncDisposable {
   /** Admin client that shares this client's connections. */
   readonly admin: Admin;
-  /** Returns the brokers and the partition metadata of the given topics, or of all topics by default. */
+  /** Returns the broker list and the partition metadata of the given topics. Defaults to all topics. */
   metadata(topics?: readonly string[], options?: CallOptions): Promise<ClusterMetadata>;
-  /** Returns the current leader of a partition. Waits for the result if an election is in progress. */
+  /** Returns the current leader of a partition. If an election is in progress, waits for the election to finish. */
   partitionLeader(ref: PartitionRef, options?: PartitionLeaderOptions): Promise<PartitionLeader>;
   /**
    * Moves the leadership of a partition away from `failedLeader`. Resolves when another broker has committed an
@@ -375,12 +390,12 @@ export interface BellwetherClient extends AsyncDisposable {
    * Explains why a partition is not led by its preferred leader, or why it has no leader. Does not wait for an
    * election in progress.
    *
-   * To inspect the metadata group, pass topic `__cluster` and partition 0. Any broker can respond to that request,
-   * and replica lag is included only if the controller responds.
+   * To inspect the metadata group, pass topic `__cluster` and partition 0. Any broker can serve that request, but
+   * only the controller's response includes replica lag.
    */
   explainLeader(ref: PartitionRef, options?: CallOptions): Promise<LeaderExplanation>;
   /**
-   * Streams leader changes in history order. If the serving broker fails, the watch resumes on another broker
+   * Streams leader changes in sequence order. If the serving broker fails, the watch resumes on another broker
    * without gaps or duplicates. A change can be delivered a second time, with the same `sequence`, when its
    * `firstWriteMs` becomes known.
    *
@@ -409,38 +424,39 @@ export interface BellwetherClient extends AsyncDisposable {
     options?: ProduceOptions,
   ): Promise<ProduceResult>;
   /**
-   * Fetches committed records starting at `offset`, and decompresses them if necessary. Returns no records if none
-   * are available yet. Keys and values can be views of a whole batch's buffer, so copy any that you retain.
+   * Fetches committed records starting at `offset`, and decompresses them if necessary. Returns an empty result if
+   * no records are available yet. Keys and values can be views of a whole batch's buffer, so copy the keys and
+   * values that you need to keep.
    *
    * @throws BellwetherError OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC_OR_PARTITION or INVALID_REQUEST.
    * @throws BellwetherError UNSUPPORTED_RECORD_BATCH if a batch uses an unknown compression codec.
    */
   fetch(ref: PartitionRef, offset: number, options?: FetchOptions): Promise<FetchResult>;
   /**
-   * Creates a batching producer. Prefer it to `produce` for sending many records, and call its `close()` when
-   * finished.
+   * Creates a batching producer. Use a producer instead of `produce` to send many records. Call the producer's
+   * `close()` method when you have finished.
    *
    * @throws BellwetherError INVALID_REQUEST if an option is unknown or out of range.
    */
   producer(options?: ProducerOptions): Producer;
   /**
-   * Creates a consumer that either reads manually assigned `partitions` or subscribes to `topics` as a member of a
-   * group. The consumer does not fetch until it is iterated or given a handler.
+   * Creates a consumer. Pass `partitions` for manual partition assignment, or `topics` to subscribe as a member of
+   * a consumer group. The consumer starts fetching when you iterate over it or pass it a handler.
    *
    * @throws BellwetherError INVALID_REQUEST if an option is unknown or out of range.
    */
   consumer(options: ConsumerOptions | GroupConsumerOptions): Consumer;
   /**
    * Returns a partition's earliest offset, its latest offset, or the first offset at or after a timestamp. Lookups
-   * of 'latest' and of timestamps are linearizable: a quorum confirms the leader, so the result covers every record
-   * acknowledged with acks 'all' before the call.
+   * of 'latest' and of timestamps are linearizable reads: a quorum confirms the leader before it responds. The
+   * result covers every record that was acknowledged with acks 'all' before the call.
    *
    * @throws BellwetherError INVALID_REQUEST if the timestamp is not a non-negative integer.
    */
   listOffsets(ref: PartitionRef, at: OffsetPosition, options?: CallOptions): Promise<ListedOffset>;
   /**
-   * Commits offsets for a consumer group. Each offset is stored in its own partition, so the call is not atomic
-   * across partitions.
+   * Commits offsets for a consumer group. Each offset is stored in the partition that it refers to, so the call is
+   * not atomic across partitions.
    *
    * @throws BellwetherError FENCED_GENERATION if a partition rejected the generation. Other partitions may have
    * stored their offsets.

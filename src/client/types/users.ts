@@ -19,8 +19,8 @@ export interface Grant {
   /** Permission that is granted. */
   readonly right: Right;
   /**
-   * Name of the topic or consumer group. A trailing `*` matches all names with that prefix. Omit it for `monitor`
-   * and `admin`.
+   * Name of the topic or consumer group. A trailing `*` matches all names with that prefix. Omit the name for the
+   * `monitor` and `admin` permissions.
    */
   readonly name?: string | undefined;
 }
@@ -49,22 +49,22 @@ export interface UserList {
 export interface NewToken {
   /** Token ID, used to revoke the token. */
   readonly id: string;
-  /** Secret to pass to `connect` as `token`. It cannot be retrieved again. */
+  /** Secret to pass to `connect` as `token`. The secret is returned only once. */
   readonly token: string;
 }
 
-/** Operations that manage users, tokens and grants. They require the `admin` permission. */
+/** Operations that manage users, tokens and grants. All operations require the `admin` permission. */
 export interface UserAdmin {
   /**
    * Adds a user without any grants. If the user already exists, its grants and tokens are kept. The user
    * `anonymous` represents clients that present neither a token nor a certificate.
    *
-   * `bytesPerSecond` is the user's quota on each broker, applied separately to producing and consuming. A user who
-   * exceeds it is throttled. It must be at least 131072, or 0 for no limit, which is the default.
+   * `bytesPerSecond` is the user's quota on each broker. The quota applies separately to producing and consuming. A
+   * user who exceeds the quota is throttled. The value must be at least 131072, or 0 for no limit. Defaults to 0.
    */
   addUser(user: string, options?: CallOptions & { readonly bytesPerSecond?: number }): Promise<void>;
   /**
-   * Removes a user with its tokens and grants, and closes the user's open streams.
+   * Removes a user. Deletes the user's tokens and grants, and closes the user's open streams.
    *
    * @throws BellwetherError USER_NOT_FOUND
    */
@@ -72,8 +72,8 @@ export interface UserAdmin {
   /** Returns all users with their grants, token IDs and quotas. */
   listUsers(options?: CallOptions): Promise<UserList>;
   /**
-   * Creates an authentication token for a user. The request is not retried if its outcome is UNKNOWN, in which case
-   * the token may have been created.
+   * Creates an authentication token for a user. The request is not retried after an UNKNOWN outcome, and the token
+   * may have been created.
    *
    * @throws BellwetherError USER_NOT_FOUND
    */
