@@ -72,7 +72,7 @@ class Bridge {
     });
     this.#queue = new MessageQueue(options.inFlightMax ?? IN_FLIGHT_MAX);
     this.#writer = new ReplyWriter(options.output, (cause) => {
-      this.#log(`cannot write replies, stopping: ${cause}`);
+      this.#log(`stopping because replies cannot be written: ${cause}`);
       this.#input.destroy();
     });
   }
@@ -112,7 +112,9 @@ class Bridge {
     if (envelope.kind === 'unanswerable') {
       const hint =
         this.#hasRequest || isTooLong ? '' : ' (write one JSON message per line, for example with jq -c)';
-      this.#ignore(`ignored a line without replying: ${isTooLong ? TOO_LONG : envelope.reason}${hint}`);
+      this.#ignore(
+        `ignored an invalid input line and sent no reply: ${isTooLong ? TOO_LONG : envelope.reason}${hint}`,
+      );
       return;
     }
     this.#hasRequest = true;
@@ -167,10 +169,10 @@ class Bridge {
 
   async #close(): Promise<void> {
     const isDone = this.#session.close().catch((error: unknown) => {
-      this.#log(`failed to close the cluster: ${messageOf(error)}`);
+      this.#log(`failed to shut down the cluster: ${messageOf(error)}`);
     });
     if (!(await settlesWithin(isDone, CLOSE_MS))) {
-      this.#log(`timed out after ${CLOSE_MS} ms waiting for the cluster to close`);
+      this.#log(`timed out after ${CLOSE_MS} ms waiting for the cluster to shut down`);
     }
   }
 }

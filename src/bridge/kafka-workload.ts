@@ -20,7 +20,7 @@ const CONSUMER_GROUP = 'maelstrom';
 /** Returns the partition that stores the messages of a key. The key must have passed schema validation. */
 function partitionOfKey(key: string): PartitionRef {
   const topic = topicOfKey(key);
-  invariant(topic !== undefined, 'a validated key must map to a topic name');
+  invariant(topic !== undefined, 'a key that passed validation must map to a valid topic name');
   return { topic, partition: 0 };
 }
 

@@ -37,10 +37,7 @@ export class MessageQueue {
    * completed.
    */
   add(src: string, label: string, task: () => Promise<void>): Promise<void> {
-    invariant(
-      this.#inFlight.size < this.#inFlightMax,
-      'the queue must have capacity before a request is added',
-    );
+    invariant(this.#inFlight.size < this.#inFlightMax, 'cannot add a request: the request queue is full');
     const message = { label };
     this.#inFlight.add(message);
     const start = Promise.all([this.#tails.get(src), this.#barrier]);

@@ -36,7 +36,7 @@ export class ReplyWriter {
       broken(error.message);
     });
     output.once('close', () => {
-      broken('the output was closed');
+      broken('the output stream was closed');
     });
   }
 

@@ -149,9 +149,9 @@ export class PeerHandler implements PeerEvents {
       case 'REMOVED':
         return `to add it back, run ${this.#addCommand}, then start the broker with --join and an empty data directory`;
       case 'OTHER_DISK':
-        return `start the broker with its previous data directory or, if that disk is lost, run "bellwether broker replace ${this.#broker.id}" first`;
+        return `start the broker with its previous data directory; if that disk is lost, run "bellwether broker replace ${this.#broker.id}" first`;
       case 'OLD_RELEASE':
-        return 'upgrade the broker to at least the release that its peers run';
+        return 'upgrade this broker to the same release as its peers, or to a later release';
       case 'RUNS_ELSEWHERE':
         return 'a copy of a data directory cannot run as a separate broker: start this broker with a different --id and an empty data directory';
       default:

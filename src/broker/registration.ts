@@ -75,7 +75,7 @@ async function maintainRegistration(broker: Broker): Promise<void> {
     const isWrong = isExcludedFromMetadataGroup(broker) || hasStaleRegistration(broker);
     if (isWrong && wasWrong) {
       broker.log(
-        'registering again: the controller is not replicating metadata to this broker, or the registered address is outdated',
+        "registering with the controller again: either this broker is not receiving metadata updates, or the broker's registered address is outdated",
         {},
         'warn',
       );

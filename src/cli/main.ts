@@ -68,7 +68,9 @@ const COMMANDS: readonly ((program: Command, io: CliIo) => void)[] = [
  */
 function createProgram(io: CliIo = processIo()): Command {
   const program = new Command('bellwether')
-    .description('A Kafka-compatible log with Raft replication and leader election for each partition.')
+    .description(
+      'A Kafka-compatible distributed log. Each partition uses Raft for replication and leader election.',
+    )
     .version(packageVersion(), '--version', 'print the version')
     .enablePositionalOptions()
     .showHelpAfterError('(see --help)')

@@ -39,7 +39,7 @@ export function addPartitions(tables: ClusterTables, command: AddPartitions): Co
   const topic = tables.topics.get(name);
   if (topic === undefined) return unknownPartition(name, before);
   if (topic.partitions.length !== before) {
-    const message = `topic ${name} now has ${topic.partitions.length} partitions instead of ${before}; retry the request`;
+    const message = `the partition count of topic ${name} changed from ${before} to ${topic.partitions.length} during the request; retry the request`;
     return rejected('REASSIGNMENT_REFUSED', message, { topic: name });
   }
   const rejection = rejectInactiveBrokers(tables, name, assignments);

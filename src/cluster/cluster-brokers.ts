@@ -67,9 +67,9 @@ function addInitialVoter(tables: ClusterTables, id: BrokerId): ClusterChange[] {
 function mismatchText({ id, status }: BrokerRegistration): string {
   const text = `broker ${id} is registered with a different data directory`;
   if (status === 'REPLACING') {
-    return `${text}; the old directory is still being removed from its Raft groups; restart the broker after "bellwether broker list" shows it as JOINING`;
+    return `${text}. The broker's old replicas are still being removed from their Raft groups. Restart the broker after "bellwether broker list" shows it as JOINING`;
   }
-  return `${text}; start the broker with its original directory; if that disk is lost, run "bellwether broker replace ${id}" and start the broker with an empty directory`;
+  return `${text}. Start the broker with its original directory. If that disk is lost, run "bellwether broker replace ${id}" and start the broker with an empty directory`;
 }
 
 export function addBroker(tables: ClusterTables, { id, peerAddress }: AddBroker): CommandOutcome {
@@ -151,7 +151,7 @@ export function replaceBroker(tables: ClusterTables, id: BrokerId): CommandOutco
   if (blocked !== undefined) {
     return rejected(
       'BROKER_CHANGE_REFUSED',
-      `cannot replace broker ${id}: ${blocked} has no quorum without ${id} and cannot commit the membership change; restore the data directory of ${id}`,
+      `cannot replace broker ${id}: ${blocked} has no quorum without ${id}, so the membership change cannot be committed; restore the data directory of ${id}`,
       { broker: id, group: blocked },
     );
   }

@@ -78,7 +78,11 @@ export class ClusterLog {
   }
 
   appended({ index, kind, payload }: Entry): void {
-    invariant(index > this.#compactedIndex, 'an appended entry must follow the snapshot index', { index });
+    invariant(
+      index > this.#compactedIndex,
+      'the index of an appended entry must be greater than the snapshot index',
+      { index },
+    );
     if (index <= this.#stateIndex) return;
     const bytes = payload.length;
     if (kind === ENTRY_KIND.CLUSTER_COMMAND) {
@@ -135,7 +139,7 @@ export class ClusterLog {
     const { appliedIndex, state } = decodeClusterSnapshot(data);
     invariant(
       appliedIndex >= index,
-      'the applied index of a snapshot must not be below the snapshot index (I14)',
+      'invalid snapshot: the applied index in the snapshot data is less than the snapshot index (I14)',
       {
         appliedIndex,
         index,

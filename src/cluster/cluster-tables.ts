@@ -135,9 +135,13 @@ export class ClusterTables {
   putAssignment(after: PartitionAssignment): ClusterChange {
     const before = this.byGroup.get(after.group);
     const topic = this.topics.get(after.topic);
-    invariant(before !== undefined && topic !== undefined, 'the updated assignment must exist', {
-      group: after.group,
-    });
+    invariant(
+      before !== undefined && topic !== undefined,
+      'cannot update the replica assignment: the topic or partition does not exist',
+      {
+        group: after.group,
+      },
+    );
     this.byGroup.set(after.group, after);
     this.replicaCounts.remove(before);
     this.replicaCounts.add(after);

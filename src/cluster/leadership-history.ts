@@ -62,7 +62,7 @@ export class LeadershipHistory {
     for (const change of changes) history.#put(change);
     invariant(
       history.#lastSequence <= lastSequence,
-      'the sequence number of a leader change must not exceed the last sequence number',
+      'a leader change has a sequence number beyond the end of the leadership history',
       { lastSequence },
     );
     history.#lastSequence = lastSequence;

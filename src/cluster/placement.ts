@@ -115,6 +115,6 @@ function orderFollowers({ successors }: Load, followers: readonly Load[]): reado
 function minBy(loads: readonly Load[], compare: (a: Load, b: Load) => number): Load {
   let best: Load | undefined;
   for (const load of loads) if (best === undefined || compare(load, best) < 0) best = load;
-  invariant(best !== undefined, 'at least one candidate broker must remain');
+  invariant(best !== undefined, 'cannot place the replica: no candidate brokers remain');
   return best;
 }

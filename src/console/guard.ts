@@ -37,7 +37,7 @@ export function checkOrigin({ method, headers }: HttpRequest): void {
     origin === undefined || (from !== undefined && from.host === normalizeHost(from, host));
   if (!isSameOrigin || !['same-origin', 'none'].includes(site)) {
     throw permissionDenied(
-      'cross-origin request rejected: if you use a reverse proxy, configure it to forward the Host header',
+      'cross-origin request rejected: if you use a reverse proxy, configure the proxy to forward the Host header',
     );
   }
   if (method !== 'POST') return;

@@ -51,7 +51,7 @@ describe('bad input', () => {
     [
       'a line of 10 MB',
       Buffer.alloc(10_000_000, 'x'),
-      'ignored a line without replying: line exceeds the maximum size of 1048576 bytes',
+      'ignored an invalid input line and sent no reply: line exceeds the maximum size of 1048576 bytes',
     ],
   ])(
     'with nobody to answer is one log line, and the next line is served: %s',
@@ -145,7 +145,7 @@ describe('bad input', () => {
     bridge.write('{"src": "a\\nb\\u001b[31m", "body": {"type": "x"}}');
     await bridge.finish();
     expect(bridge.logged).toEqual([
-      'ignored a line without replying: body.msg_id: must be a non-negative integer (x from a\\u000ab\\u001b[31m)',
+      'ignored an invalid input line and sent no reply: body.msg_id: must be a non-negative integer (x from a\\u000ab\\u001b[31m)',
     ]);
   });
 

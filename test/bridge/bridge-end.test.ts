@@ -101,10 +101,10 @@ describe('the end of input', () => {
     failing.cluster.close = () => Promise.reject(new Error('stuck'));
     await failing.finish();
     expect(await failing.done).toBe(0);
-    expect(failing.logged).toEqual(['failed to close the cluster: stuck']);
+    expect(failing.logged).toEqual(['failed to shut down the cluster: stuck']);
   });
 
-  it('waits a bounded time for the cluster to close', async () => {
+  it('waits a bounded time for the cluster to shut down', async () => {
     const bridge = await initialised();
     bridge.cluster.close = () => new Promise(() => undefined);
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
@@ -112,7 +112,7 @@ describe('the end of input', () => {
     await turn();
     await vi.advanceTimersByTimeAsync(CLOSE_MS);
     expect(await bridge.done).toBe(0);
-    expect(bridge.logged).toEqual(['timed out after 5000 ms waiting for the cluster to close']);
+    expect(bridge.logged).toEqual(['timed out after 5000 ms waiting for the cluster to shut down']);
   });
 
   it('comes too when the input fails, or when nobody reads the output any more', async () => {
@@ -134,6 +134,6 @@ describe('the end of input', () => {
     });
     input.write(`${INIT_LINE}\n`);
     expect(await runBridge({ input, output, log, openCluster })).toBe(0);
-    expect(logged[1]).toBe('cannot write replies, stopping: EPIPE');
+    expect(logged[1]).toBe('stopping because replies cannot be written: EPIPE');
   });
 });

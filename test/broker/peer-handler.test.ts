@@ -113,7 +113,7 @@ describe('a broker whose peers refuse it', () => {
       refusal('OTHER_DISK', 'broker n1 was restarted with a different data directory'),
     );
     expect(fatal.map(({ message }) => message)).toEqual([
-      'a majority of peers rejected broker n1: broker n1 was restarted with a different data directory; start the broker with its previous data directory or, if that disk is lost, run "bellwether broker replace n1" first',
+      'a majority of peers rejected broker n1: broker n1 was restarted with a different data directory; start the broker with its previous data directory; if that disk is lost, run "bellwether broker replace n1" first',
     ]);
   });
 

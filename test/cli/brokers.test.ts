@@ -93,7 +93,7 @@ describe('broker remove', () => {
     const { stdout, stderr } = await cli(script, ['broker', 'remove', 'n3', '--output', 'json']);
     expect(stderr.split('\n')).toEqual([
       'moved 1/3 partitions off n3',
-      'moved 3/3 partitions off n3; waiting for it to leave the metadata group',
+      'moved 3/3 partitions off n3; waiting for the broker to leave the metadata Raft group',
       'moved 3/3 partitions off n3; the broker was removed',
       '',
     ]);
@@ -115,7 +115,7 @@ describe('broker remove', () => {
     const { exitCode, stdout, stderr } = await cli(script, args);
     expect([exitCode, stdout]).toEqual([EXIT_CODE.failed, '']);
     expect(stderr).toContain('timed out after 1 s: moved 0/3 partitions off n3');
-    expect(stderr).toContain('bellwether broker list" to check its progress.');
+    expect(stderr).toContain('bellwether broker list" to check the progress.');
   });
 
   it('refuses a broker that is not there before it changes anything', async () => {
@@ -144,7 +144,7 @@ describe('broker replace', () => {
     );
     expect(stderr.split('\n')).toEqual([
       'removed n3 from 0/2 partitions',
-      'removed n3 from 2/2 partitions; start it with an empty data directory',
+      'removed n3 from 2/2 partitions; start the broker with an empty data directory',
       '',
     ]);
     expect(stdout).toBe('n3\tJOINING\t0\t2\n');

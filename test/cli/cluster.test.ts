@@ -98,12 +98,12 @@ describe('health', () => {
     expect(brokers[2]).toMatchObject({ version: null, feature_level: null, cluster_feature_level: null });
     expect(brokers[0]).toMatchObject({ warnings: ['no TLS'] });
     expect(brokers[1]?.message).toBe('its disk is slow; news');
-    expect(brokers[4]?.message).toBe('its address is in use by broker n1');
+    expect(brokers[4]?.message).toBe('the address of this broker is in use by broker n1');
     const table = await run(['health', '--bootstrap', first.address]);
     expect(table.stderr).toContain('bellwether: n1: no TLS\n');
     expect([result.exitCode, result.stderr]).toEqual([
       EXIT_CODE.failed,
-      'bellwether: 4 of 5 brokers not serving: n2, n3, n4, n5\n',
+      'bellwether: 4 of 5 brokers are not serving: n2, n3, n4, n5\n',
     ]);
   });
 

@@ -150,7 +150,7 @@ describe('explain', () => {
         'orders/0: n2 leads in term 4; n1 is preferred and lags.',
         '',
         'Replicas, in order of preference:',
-        '  n1   preferred; lagging by 1 entry; recently lost leadership, cool-down ends in 500.0 ms',
+        '  n1   preferred; lagging by 1 entry; recently lost leadership; the leader balancing cool-down ends in 500.0 ms',
         '  n2   leader',
         '  n10  eligible to lead; caught up',
         '',

@@ -117,7 +117,7 @@ describe('offsets reset', () => {
     const { stdout, stderr, commits } = await offsets([{ offset: 20 }], ...reset, '40', '--partition', '0');
     expect(stdout).toBe('t\t0\t20\t40\t\\N\n');
     expect(stderr).toContain(
-      'g commits to t without generations and cannot be fenced: stop its consumers first',
+      'group g cannot be fenced because they commit offsets for t without a generation ID. Stop the consumers first',
     );
     expect(commits).toMatchObject([{ group: 'g', claim: false, offsets: [{ partition: 0, offset: 40 }] }]);
     expect(commits[0]?.generation).toBeUndefined();

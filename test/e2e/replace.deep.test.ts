@@ -14,7 +14,7 @@ async function replaceLost({ cluster, client, run, writesGoOn }: Stage, partitio
 
   const { code, stdout, stderr } = await run('broker', 'replace', LOST);
   expect(stderr.trimEnd().split('\n').at(-1)).toBe(
-    `removed n3 from ${partitions}/${partitions} partitions; start it with an empty data directory`,
+    `removed n3 from ${partitions}/${partitions} partitions; start the broker with an empty data directory`,
   );
   expect([stdout, code]).toEqual([`n3\tJOINING\t0\t${partitions}\n`, 0]);
 

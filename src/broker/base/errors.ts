@@ -155,7 +155,7 @@ export function readRejected(
     case 'tooManyReads':
       return new BellwetherError(
         'TOO_MANY_READS',
-        `too many reads of ${nameOf(subject)} are waiting for a quorum`,
+        `too many linearizable reads of ${nameOf(subject)} are waiting for a quorum to confirm the leader`,
         {
           metadata: metadataOf(subject),
         },

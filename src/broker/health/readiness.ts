@@ -181,6 +181,6 @@ export class Readiness {
     if (registered === undefined) return `broker ${id} is not registered in the local cluster metadata`;
     if (registered.status === 'REPLACING') return "the broker's disk was declared lost";
     if (registered.incarnation === options.incarnation) return undefined;
-    return 'the broker is not registered with its current data directory';
+    return "the broker's current data directory is not registered in the cluster metadata";
   }
 }

@@ -154,14 +154,18 @@ function historyTrimmed(position: number, trimmed: number): BellwetherError {
 function tooSlow(sequence: number, trimmed: number): BellwetherError {
   return new BellwetherError(
     'WATCH_TOO_SLOW',
-    `the watch fell behind at sequence number ${String(sequence)}, and the next changes have been trimmed; ${restartHint(trimmed)}`,
+    `the watch fell behind at sequence number ${String(sequence)}, and the next changes have been trimmed from the leadership history; ${restartHint(trimmed)}`,
     { metadata: { sequence: String(sequence), trimmed_sequence: String(trimmed) } },
   );
 }
 
 function tooManyWatches(): BellwetherError {
   const max = String(LEADERSHIP_WATCHES_MAX);
-  return new BellwetherError('TOO_MANY_WATCHES', `this broker has reached its limit of ${max} watches`, {
-    metadata: { watches_max: max },
-  });
+  return new BellwetherError(
+    'TOO_MANY_WATCHES',
+    `this broker has reached its limit of ${max} leadership watches`,
+    {
+      metadata: { watches_max: max },
+    },
+  );
 }

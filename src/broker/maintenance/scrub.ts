@@ -75,7 +75,7 @@ export class Scrub {
       if (!(error instanceof CorruptSegmentError)) throw error;
       const { message } = error;
       this.#context.log(
-        'a segment is corrupt and cannot be repaired because no other replica has the affected entries',
+        'cannot repair a corrupt log segment: no other replica has a copy of the corrupt entries',
         { message },
         'warn',
       );

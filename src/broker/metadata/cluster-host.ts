@@ -202,7 +202,11 @@ export class ClusterHost implements StateMachine {
     this.#results.set(index, slot);
     try {
       await committed(this.#clock, proposal, appended, timeoutMs);
-      invariant(slot.bytes !== undefined, 'a committed command must have been applied', { index });
+      invariant(
+        slot.bytes !== undefined,
+        'a metadata command was committed but was not applied to the state machine',
+        { index },
+      );
       const leftMs = deadlineMs - this.#clock.monotonicMs();
       if (isAwaited) {
         const propagated = this.#reached(

@@ -172,7 +172,7 @@ export class RaftGroup {
   onCommitted(index: LogIndex, term: Term, settle: CommitWaiter['settle']): () => void {
     invariant(
       index > this.#appliedIndex,
-      'a commit callback must be registered before its index is applied',
+      'cannot register a commit callback: the log entry has already been applied',
       {
         index,
       },
@@ -331,9 +331,13 @@ export class RaftGroup {
 
   #settleReads({ confirmedReads, rejectedReads }: Ready): void {
     for (const { id, index } of confirmedReads) {
-      invariant(index <= this.#appliedIndex, 'the index of a confirmed read must already be applied (I18)', {
-        index,
-      });
+      invariant(
+        index <= this.#appliedIndex,
+        'a linearizable read may complete only after its read index is applied (I18)',
+        {
+          index,
+        },
+      );
       this.#settleRead(id, 'confirmed');
     }
     for (const id of rejectedReads) this.#settleRead(id, 'refused');

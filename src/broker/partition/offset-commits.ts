@@ -84,8 +84,8 @@ function fenced(
   const given = generation === undefined ? 'without a generation' : `with generation ${String(generation)}`;
   return new BellwetherError(
     'FENCED_GENERATION',
-    `consumer group ${group} is at generation ${String(stored)} in ${topic}/${String(partition)}, so ` +
-      `a ${claim ? 'claim' : 'commit'} ${given} is fenced`,
+    `the ${claim ? 'request to start a new generation' : 'offset commit'} ${given} was fenced: ` +
+      `consumer group ${group} is at generation ${String(stored)} in ${topic}/${String(partition)}`,
     {
       metadata: {
         topic,

@@ -5,7 +5,7 @@ export class UnhealthyError extends Error {
     super(
       all === 0
         ? 'the broker that responded has no cluster metadata yet'
-        : `${brokers.length} of ${all} brokers not serving: ${brokers.join(', ')}`,
+        : `${brokers.length} of ${all} brokers are not serving: ${brokers.join(', ')}`,
     );
     this.name = 'UnhealthyError';
   }
@@ -20,7 +20,7 @@ export class AlreadyReportedError extends Error {}
  */
 export class AnomalyError extends Error {
   constructor(anomalies: number, unreadable: readonly string[]) {
-    const broken = anomalies === 0 ? [] : [`${anomalies} anomalies`];
+    const broken = anomalies === 0 ? [] : [`found ${anomalies} anomalies`];
     const unread = unreadable.length === 0 ? [] : [`failed to read to the end of ${unreadable.join(', ')}`];
     super([...broken, ...unread].join('; '));
     this.name = 'AnomalyError';

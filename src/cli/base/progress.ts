@@ -29,7 +29,7 @@ export class UnfinishedError extends Error {
   constructor(timeoutS: number, text: string, statusCommand: string) {
     super(
       `timed out after ${timeoutS} s: ${text}\n` +
-        `  The operation continues in the background and need not be repeated. Run "${programName()} ${statusCommand}" to check its progress.`,
+        `  The operation continues in the background, so you do not need to run the command again. Run "${programName()} ${statusCommand}" to check the progress.`,
     );
     this.name = 'UnfinishedError';
   }

@@ -14,7 +14,7 @@ export function addBackupCommands(program: Command, io: CliIo): void {
     .description(
       'Export topics (records and configs), committed offsets, users and grants to stdout as JSON lines.',
     )
-    .argument('[topics...]', 'export only these topics, without users (default: all topics and users)')
+    .argument('[topics...]', 'export only these topics and omit users (default: all topics and users)')
     .action((topics: readonly string[], _flags: unknown, command: Command) =>
       withClient(io, command, async ({ client }) => {
         const counts = noCounts();
@@ -23,7 +23,9 @@ export function addBackupCommands(program: Command, io: CliIo): void {
       }),
     );
   withClientFlags(program.command('import'))
-    .description('Restore data from an export. The exported topics must not exist in the target cluster.')
+    .description(
+      'Restore data from an export file. The topics in the file must not already exist in the target cluster.',
+    )
     .argument('[file]', 'export file to read (default: stdin)', nonEmpty)
     .action((file: string | undefined, _flags: unknown, command: Command) => {
       const source = file === undefined ? io : fileSource(file, command);

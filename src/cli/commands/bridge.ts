@@ -24,10 +24,14 @@ export function addBridgeCommand(program: Command, io: CliIo): void {
       'Serve JSON-line requests on stdin and stdout for a test harness such as Maelstrom. Without --brokers, ' +
         'the init message starts an embedded cluster.',
     )
-    .option('--brokers <host:port,...>', 'connect to this running cluster instead of starting one', addresses)
+    .option(
+      '--brokers <host:port,...>',
+      'connect to a running cluster at these addresses instead of starting an embedded cluster',
+      addresses,
+    )
     .option(
       '--follow-network',
-      "apply the test harness's network partitions to the inter-broker links (detected with heartbeats sent through the harness)",
+      'detect network partitions by sending heartbeats through the test harness, and apply the partitions to the inter-broker connections',
     )
     .action(async (flags: Flags, command: Command) => {
       const { runBridge } = await import('../../bridge/bridge.js');

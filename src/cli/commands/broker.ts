@@ -20,13 +20,19 @@ export function addBrokerCommand(program: Command, io: CliIo): void {
     .description('List all brokers and their status.')
     .action((_flags: unknown, command: Command) => withClient(io, command, printBrokers));
   withWaitFlags(withClientFlags(broker.command('add')))
-    .description('Add a broker to the cluster and wait for it to start and join.')
-    .argument('<id=host:port>', 'broker ID and inter-broker address (its --peer-listen)', namedAddress)
+    .description('Add a broker to the cluster, then wait until the broker has started and joined.')
+    .argument(
+      '<id=host:port>',
+      "broker ID and inter-broker address (the broker's --peer-listen value)",
+      namedAddress,
+    )
     .action((added: NamedAddress, flags: WaitFlags, command: Command) =>
       withClient(io, command, (context) => addBroker(context, added, flags)),
     );
   withWaitFlags(withClientFlags(broker.command('remove')))
-    .description('Move all replicas off a broker and remove it from the cluster.')
+    .description(
+      "Decommission a broker: reassign all of the broker's replicas, then remove the broker from the cluster.",
+    )
     .argument('<id>', 'broker ID', nonEmpty)
     .action((id: string, flags: WaitFlags, command: Command) =>
       withClient(io, command, (context) => removeBroker(context, id, flags)),
@@ -40,7 +46,9 @@ export function addBrokerCommand(program: Command, io: CliIo): void {
       withClient(io, command, (context) => replaceBroker(context, id, flags)),
     );
   withClientFlags(broker.command('can-stop'))
-    .description('Check whether all partitions stay writable if a broker stops. Exits with code 1 if not.')
+    .description(
+      'Check whether a broker can be stopped safely. Exits with code 1 if stopping the broker would make a partition unavailable for writes.',
+    )
     .argument('<id>', 'broker ID', nonEmpty)
     .action((id: string, _flags: unknown, command: Command) =>
       withClient(io, command, (context) => printStopCheck(context, id)),
@@ -104,7 +112,7 @@ async function removeBroker(context: Context, id: string, flags: WaitFlags): Pro
       removed = broker === undefined;
       left = Math.min(broker?.replicaCount ?? 0, partitions);
       const moved = `moved ${partitions - left}/${partitions} partitions off ${id}`;
-      const rest = left > 0 ? '' : '; waiting for it to leave the metadata group';
+      const rest = left > 0 ? '' : '; waiting for the broker to leave the metadata Raft group';
       return { done: removed, text: removed ? `${moved}; the broker was removed` : `${moved}${rest}` };
     });
   }
@@ -127,7 +135,7 @@ async function replaceBroker(context: Context, id: string, flags: WaitFlags): Pr
       status = broker?.status ?? status;
       left = done ? 0 : Math.min(members.length, partitions);
       const text = `removed ${id} from ${partitions - left}/${partitions} partitions`;
-      return { done, text: done ? `${text}; start it with an empty data directory` : text };
+      return { done, text: done ? `${text}; start the broker with an empty data directory` : text };
     });
   }
   await report(context, { broker: id, status, partitions_left: left, partitions });

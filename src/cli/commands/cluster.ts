@@ -6,7 +6,7 @@ import type { CliIo } from '../base/io.js';
 export function addClusterCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('cluster'))
     .description(
-      'Show the distribution of partition leaders and whether leader balancing is enabled. The output is the view of one broker.',
+      'Show the distribution of partition leaders and whether leader balancing is enabled, as reported by one broker.',
     )
     .action((_flags: unknown, command: Command) => withClient(io, command, printCluster));
 }

@@ -30,7 +30,7 @@ interface Flags {
 export function addConsumeCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('consume'))
     .description(
-      'Print committed records as they arrive, until Ctrl-C. By default, prints each value on its own line.',
+      'Print committed records as they arrive, until Ctrl-C. By default, each record value is printed on a separate line.',
     )
     .argument('<topic>', 'topic name')
     .option('-p, --partition <n>', 'read this partition only (default: all)', integer(0, INT32_MAX))

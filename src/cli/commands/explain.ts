@@ -15,7 +15,7 @@ import { INT32_MAX } from '../../base/limits.js';
 export function addExplainCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('explain'))
     .description(
-      "Explain a partition's leadership: the current leader, the eligibility of each replica, and recent leader changes.",
+      "Show a partition's current leader, each replica's eligibility for leadership, and recent leader changes.",
     )
     .argument('<topic>', 'topic name; use __cluster with partition 0 for the metadata group')
     .argument('<partition>', 'partition number, starting at 0', integer(0, INT32_MAX))

@@ -19,11 +19,15 @@ export function addFailoverCommand(program: Command, io: CliIo): void {
     .description("Move a partition's leadership away from a broker and wait for the new leader.")
     .argument('<topic>', 'topic name')
     .argument('<partition>', 'partition number, starting at 0', integer(0, INT32_MAX))
-    .requiredOption('--failed-leader <id>', 'broker to move leadership away from', nonEmpty)
-    .option('--target <id>', 'broker to become the leader (default: the best eligible follower)', nonEmpty)
+    .requiredOption('--failed-leader <id>', 'ID of the broker that must give up leadership', nonEmpty)
+    .option(
+      '--target <id>',
+      'ID of the new leader (default: an eligible follower is selected automatically)',
+      nonEmpty,
+    )
     .option(
       '--dry-run',
-      'validate the request and show which broker would become the leader, without moving leadership; the new_term column shows the current term',
+      'show which broker would become the leader, but do not change the leader; in a dry run, the new_term column shows the current term',
     )
     .action((topic: string, partition: number, flags: FailoverFlags, command: Command) =>
       withClient(io, command, async (context) => {

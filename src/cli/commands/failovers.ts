@@ -21,7 +21,9 @@ interface FailoversFlags {
 
 export function addFailoversCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('failovers'))
-    .description('List recent failovers, newest first, with their causes and phase timings.')
+    .description(
+      'List recent failovers, newest first. Shows the cause of each failover and the duration of each phase.',
+    )
     .argument('[topic]', 'show only this topic', nonEmpty)
     .argument('[partition]', 'show only this partition', integer(0, INT32_MAX))
     .option(

@@ -62,6 +62,6 @@ async function printGrants(context: Context, only: string | undefined): Promise<
 export async function warnIfAuthorizationDisabled({ io }: Context, rightsHold: boolean): Promise<void> {
   if (rightsHold) return;
   await io.stderr.write(
-    'bellwether: authorization is disabled, so all clients have full access; start the brokers with --admins to enable it\n',
+    'bellwether: authorization is disabled, so all clients have full access; start the brokers with --admins to enable authorization\n',
   );
 }

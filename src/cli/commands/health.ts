@@ -8,7 +8,7 @@ import { UnhealthyError } from '../base/command-errors.js';
 export function addHealthCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('health'))
     .description(
-      'Check the readiness of every broker. Exits with code 1 if any broker is unreachable or is not ready to take part in commits.',
+      'Check the readiness of every broker. Exits with code 1 if any broker is unreachable or not ready.',
     )
     .action((_flags: unknown, command: Command) => withClient(io, command, printHealth));
 }

@@ -21,7 +21,7 @@ export function withMoveFlags(command: Command): Command {
     )
     .option(
       '--max-block-ms <ms>',
-      `maximum time that the old leader blocks writes during the leadership transfer: 1 to ${BLOCK_MS_MAX} (default 1000)`,
+      `maximum time in milliseconds to block writes during the leadership transfer: 1 to ${BLOCK_MS_MAX} (default 1000)`,
       integer(1, BLOCK_MS_MAX),
     );
 }

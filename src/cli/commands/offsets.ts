@@ -53,7 +53,7 @@ export function addOffsetsCommand(program: Command, io: CliIo): void {
     .option('--partition <n>', 'reset only this partition (default: all)', integer(0, INT32_MAX))
     .requiredOption(
       '--to <earliest|latest|n|@time>',
-      'next offset for the group to read; @TIME selects the first record at or after TIME',
+      'new committed offset (the next offset to consume); @TIME selects the first record at or after TIME',
       offsetOrTimestamp,
     )
     .option('--dry-run', 'show the new offsets without committing them')
@@ -164,7 +164,7 @@ async function reset({ io, client, print }: Context, group: string, flags: Reset
   });
   if (planned.some(({ from, generation }) => from !== undefined && generation === undefined)) {
     await io.stderr.write(
-      `group ${group} commits to ${topic} without generations and cannot be fenced: stop its consumers first, or they may overwrite the new offsets\n`,
+      `the consumers of group ${group} cannot be fenced because they commit offsets for ${topic} without a generation ID. Stop the consumers first, or they may overwrite the new offsets.\n`,
     );
   }
   if (planned.every(({ from }) => from === undefined)) {

@@ -29,7 +29,9 @@ interface ProduceFlags {
 
 export function addProduceCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('produce'))
-    .description('Produce one record for each line of stdin or a file, until the end of the input or Ctrl-C.')
+    .description(
+      'Produce one record for each line of stdin or a file. Stops at the end of the input or on Ctrl-C.',
+    )
     .argument('<topic>', 'topic name')
     .argument('[file]', 'file to read instead of stdin', nonEmpty)
     .option(

@@ -22,7 +22,9 @@ interface DeleteFlags {
 
 export function addReassign(topic: Command, io: CliIo): void {
   withWaitFlags(withClientFlags(topic.command('reassign')))
-    .description("Move a partition's replicas to other brokers while the partition stays online.")
+    .description(
+      "Reassign a partition's replicas to other brokers. The partition stays online during the reassignment.",
+    )
     .argument('<topic>', 'topic name')
     .argument('<partition>', 'partition number, starting at 0', integer(0, INT32_MAX))
     .option('--replicas <id,...>', 'target brokers; the first broker is the preferred leader', brokerNames)

@@ -21,15 +21,15 @@ export function addServeCommand(program: Command, io: CliIo): void {
     )
     .option(
       '--config <file>',
-      'JSON config file that uses the flag names as keys; flags and BELLWETHER_* environment variables override the file',
+      'JSON config file whose keys are the flag names; command-line flags and BELLWETHER_* environment variables take precedence over the file',
     )
-    .option('--check', 'validate the settings, print each value and its source, and exit')
+    .option('--check', 'validate the settings, print the value and source of each setting, and exit')
     .option('--id <name>', 'broker ID, unique in the cluster')
     .option('--listen <host:port>', 'listener address for gRPC clients')
     .option('--peer-listen <host:port>', 'listener address for inter-broker traffic')
     .option(
       '--peers <id=host:port,...>',
-      'IDs and --peer-listen addresses of all brokers; with --join, listing some of the brokers is sufficient',
+      'IDs and --peer-listen addresses of all brokers; with --join, a subset of the brokers is sufficient',
     )
     .option('--data <dir>', 'data directory; must not be shared with another broker')
     .option('--join', 'join an existing cluster instead of bootstrapping a new one from --peers');
@@ -65,11 +65,11 @@ export function addServeCommand(program: Command, io: CliIo): void {
     )
     .option(
       '--feature-level <n>',
-      'highest feature level that this broker supports; set it to the current level so that an upgrade can be rolled back',
+      'maximum feature level that this broker advertises; to allow rollback of an upgrade, set this flag to the current feature level of the cluster',
     )
     .option(
       '--feature-level-delay-ms <ms>',
-      'delay between upgrading the last broker and raising the feature level (default 600000)',
+      'time to wait after the last broker is upgraded before the cluster raises its feature level (default 600000)',
     )
     .action((flags: Readonly<Record<string, unknown>>, command: Command) => serve(io, flags, command));
 }

@@ -18,7 +18,11 @@ export function addTransferCommand(program: Command, io: CliIo): void {
     .description("Transfer a partition's leadership to a follower and wait for the new leader.")
     .argument('<topic>', 'topic name')
     .argument('<partition>', 'partition number, starting at 0', integer(0, INT32_MAX))
-    .option('--to <id>', 'broker to become the leader (default: the best eligible follower)', nonEmpty)
+    .option(
+      '--to <id>',
+      'ID of the new leader (default: an eligible follower is selected automatically)',
+      nonEmpty,
+    )
     .action((topic: string, partition: number, flags: TransferFlags, command: Command) =>
       withClient(io, command, async (context) => {
         const { to: target, expectedTerm, maxBlockMs } = flags;

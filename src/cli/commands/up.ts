@@ -62,7 +62,7 @@ export function addUpCommand(program: Command, io: CliIo): void {
     )
     .option(
       '--http-port <n>',
-      `HTTP port of the first broker, for health probes, metrics and the web console; if the port is in use, the next free port is selected (default: ${httpPort})`,
+      `HTTP port of the first broker (health probes, metrics and web console); if the port is in use, the next free port is selected (default: ${httpPort})`,
       integer(1, PORT_MAX),
     )
     .option('--data <dir>', "parent directory of the brokers' data directories", nonEmpty, data)
@@ -79,7 +79,7 @@ export function addUpCommand(program: Command, io: CliIo): void {
     .action((flags: Flags, command: Command) => {
       if (Math.abs(flags.port - flags.peerPort) < flags.brokers) {
         command.error(
-          `error: the port ranges of --port and --peer-port overlap: each broker uses one port from each range`,
+          `error: the port ranges that start at --port and --peer-port overlap; each range needs one port per broker, so change --port or --peer-port`,
         );
       }
       if (flags.tls !== true && (io.env['BELLWETHER_ADMINS'] ?? '') !== '') {
@@ -155,7 +155,7 @@ async function up(io: CliIo, flags: Flags): Promise<void> {
     },
   });
   const slowStartTimer = setTimeout(() => {
-    void io.stderr.write(`bellwether: waiting for the brokers to start; their data is in ${flags.data}\n`);
+    void io.stderr.write(`bellwether: waiting for the brokers to start (data directory: ${flags.data})\n`);
   }, SLOW_START_NOTICE_MS);
   try {
     const ready = prepare(cluster, { ends, tls, topics: flags.topic ?? [], aborted: failure.signal });

@@ -69,7 +69,7 @@ export function addTokenCommand(program: Command, io: CliIo): void {
   const token = program.command('token').description('Create and revoke authentication tokens.');
   withClientFlags(token.command('create'))
     .description(
-      'Create a token for a user and print it. The token is shown only once, so redirect it to a file.',
+      'Create and print an authentication token for a user. The token is shown only once, so redirect the output to a file.',
     )
     .argument(...USER)
     .action((name: string, _flags: unknown, command: Command) =>
@@ -83,7 +83,9 @@ export function addTokenCommand(program: Command, io: CliIo): void {
       }),
     );
   withClientFlags(token.command('revoke'))
-    .description('Revoke a token and close the streams and connections that use it.')
+    .description(
+      'Revoke a token and close all streams and connections that were authenticated with the token.',
+    )
     .argument(...USER)
     .argument('<id>', 'token ID, as shown by "user list"', nonEmpty)
     .action((name: string, id: string, _flags: unknown, command: Command) =>

@@ -44,7 +44,7 @@ interface Flags {
 export function addVerifyCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('verify'))
     .description(
-      'Run a produce and consume workload, then check for lost, duplicated or reordered records. Exits with code 1 if a guarantee was violated.',
+      'Run a workload that produces and consumes records, then check for lost, duplicated or reordered records. Exits with code 1 if a guarantee was violated.',
     )
     .option('--brokers <host:port,...>', 'cluster to verify; same as --bootstrap', addresses)
     .option(
@@ -94,7 +94,7 @@ function validateFlags(
   if (local !== undefined && brokers !== undefined) return '--local and --brokers are mutually exclusive';
   if (local !== undefined && hasBootstrap) return '--local and --bootstrap are mutually exclusive';
   if (faults?.includes('cut') === true && !canInspectSockets()) {
-    return '--faults cut requires Linux, because it uses /proc to identify the connections of each broker';
+    return '--faults cut requires Linux, because this fault uses /proc to identify the connections of each broker';
   }
   const recordsMax = Math.min(RECORDS_MAX, RECORDS_PER_PARTITION_MAX * partitions);
   if (seconds * rate <= recordsMax) return undefined;

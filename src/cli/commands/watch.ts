@@ -22,7 +22,7 @@ interface WatchFlags {
 export function addWatchCommand(program: Command, io: CliIo): void {
   withClientFlags(program.command('watch'))
     .description(
-      'Print leader changes as they happen, until Ctrl-C. Each change is one line or one JSON document.',
+      'Print leader changes as they happen, until Ctrl-C. Each change is printed as one line of text or one JSON document.',
     )
     .option('--topic <name>', 'watch only this topic; may be repeated (default: all)', appendTopic)
     .option(

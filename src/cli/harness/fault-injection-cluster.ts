@@ -91,7 +91,10 @@ export class FaultInjectionCluster implements FaultTarget {
         this.#member(broker).child?.kill('SIGSTOP');
         return;
       case 'cut':
-        invariant(this.#proxies !== undefined, 'the cut fault requires peer proxies');
+        invariant(
+          this.#proxies !== undefined,
+          'cannot inject a network partition (the "cut" fault): the cluster was started without inter-broker proxies',
+        );
         this.#proxies.cut(broker);
         return;
     }

@@ -149,7 +149,7 @@ async function startOne(
   if (at === undefined)
     throw new BellwetherError(
       'INTERNAL',
-      `node ${nodeId} is not in the cluster that the first process started`,
+      `node ${nodeId} is not a member of the cluster that the first bridge process started`,
     );
   const peers = new Map(Object.entries(brokers).map(([id, { peerAddress }]) => [id, peerAddress]));
   const broker = await startEmbeddedBroker(

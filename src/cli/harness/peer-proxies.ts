@@ -64,7 +64,7 @@ export class PeerProxies {
   /** Starts or restarts a broker's proxy. */
   async open(id: string): Promise<void> {
     const route = this.#routes.get(id);
-    invariant(route !== undefined, 'the broker must have a proxy route', { id });
+    invariant(route !== undefined, 'no inter-broker proxy is configured for the broker', { id });
     const server = createServer({ allowHalfOpen: true, noDelay: true }, (inbound) => {
       this.#accept(id, inbound, splitAddress(route.target));
     });

@@ -5,7 +5,7 @@ import { InvalidArgumentError } from 'commander';
 export const LEADER_BALANCE = {
   help: 'automatically transfer leadership back to preferred leaders (env BELLWETHER_LEADER_BALANCE, default on)',
   coolDownHelp:
-    'cool-down before leadership moves back to a restarted broker: 0 to 3600000 ' +
+    'time in milliseconds to wait before transferring leadership back to a restarted broker: 0 to 3600000 ' +
     '(env BELLWETHER_LEADER_BALANCE_COOL_DOWN_MS, default 60000)',
 } as const;
 

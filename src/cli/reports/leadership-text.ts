@@ -141,17 +141,17 @@ function describeObstacle(obstacle: LeadershipObstacle, { lagEntries, coolDownMs
         ? 'lagging behind the commit index'
         : `lagging by ${entries(lagEntries)}`;
     case 'COOLING_DOWN':
-      return `recently lost leadership, cool-down ends in ${duration(coolDownMs)}`;
+      return `recently lost leadership; the leader balancing cool-down ends in ${duration(coolDownMs)}`;
     case 'LEARNER':
       return 'learner, not yet a voter';
     case 'NO_QUORUM':
-      return 'eligible to lead, but no quorum is reachable to elect it';
+      return 'eligible to lead, but cannot be elected because no quorum is reachable';
     case 'BALANCE_OFF':
       return 'eligible to lead, but leader balancing is disabled';
     case 'BALANCE_PENDING':
-      return 'eligible to lead, leader balancing will restore its leadership soon';
+      return 'eligible to lead; leader balancing will soon transfer leadership back to this replica';
     default:
-      return `unrecognized obstacle ${obstacle}`;
+      return `cannot become the leader for an unrecognized reason: ${obstacle}`;
   }
 }
 

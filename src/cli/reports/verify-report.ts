@@ -84,7 +84,9 @@ function prose(verdict: Verdict): string {
     `  faults         ${faults.length === 0 ? 'none' : faults.join(', ')}; ${verdict.failovers} failovers`,
     `  longest wait   for an acknowledgement, by partition: ${waits.join(', ')}`,
     ...verdict.unreadable.map((what) => `  unreadable     ${what}`),
-    ...verdict.brokersDown.map((id) => `  down           ${id}: its replicas were not read`),
+    ...verdict.brokersDown.map(
+      (id) => `  down           broker ${id} is down, so its replicas were not read`,
+    ),
     ...verdict.anomalies.map(({ kind, text }) => `  ${kind}: ${text}`),
     ...(ok ? [] : [`  Topic ${topic} was retained for inspection.`]),
   ];

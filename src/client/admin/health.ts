@@ -60,7 +60,7 @@ async function healthOf(
   try {
     const response = await session.sendTo(address, AdminServiceService.describeHealth, {}, timeoutMs);
     if (response.broker === broker) return toHealth(address, response);
-    return unreachable(`its address is in use by broker ${response.broker}`);
+    return unreachable(`the address of this broker is in use by broker ${response.broker}`);
   } catch (error) {
     return unreachable(fromServiceError(error).message);
   }

@@ -69,7 +69,7 @@ export class WatchProgress {
 
 function trimmed(sequence: number, position: number): BellwetherError {
   const message =
-    `changes after sequence ${sequence} up to ${position} are no longer retained: ` +
+    `leader changes ${sequence + 1} to ${position} are no longer retained in the leadership history: ` +
     `restart with watch --after ${position} (afterSequence ${position})`;
   return new BellwetherError('HISTORY_TRIMMED', message, {
     metadata: { after_sequence: String(sequence), trimmed_sequence: String(position) },

@@ -186,7 +186,7 @@ class GroupConsumer implements Consumer {
     const missing = await this.#subscription.missing().catch(() => []);
     if (missing.length === 0) return;
     const topic = missing.join(', ');
-    const message = `group ${this.#options.group} has no assigned partitions: waiting for topic ${topic}, which does not exist`;
+    const message = `group ${this.#options.group} has no assigned partitions because topic ${topic} does not exist; waiting for the topic to be created`;
     const error = new BellwetherError('UNKNOWN_TOPIC_OR_PARTITION', message, { metadata: { topic } });
     this.#session.retried(error, MISSING_TOPIC_REPORT_MS);
   }

@@ -71,7 +71,10 @@ export class GroupMember {
   /** @throws BellwetherError FENCED_GENERATION when a later generation reads by now. */
   async store(offsets: readonly CommittedOffset[], timeoutMs: number | undefined): Promise<void> {
     if (this.#claims)
-      throw invalid('cannot commit before the group is claimed: start iterating first', 'generation');
+      throw invalid(
+        'cannot commit offsets before the consumer has a group generation: start iterating over the consumer first',
+        'generation',
+      );
     if (offsets.length === 0) return;
     const ofTopics = offsets.map((each) => {
       return { ...each, topicId: this.#partitions.get(partitionName(each))?.topicId };

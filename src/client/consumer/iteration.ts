@@ -20,8 +20,7 @@ export class Iteration {
   /** @throws BellwetherError CLIENT_CLOSED; INVALID_REQUEST while one runs */
   begin(): Lifetime {
     if (this.#isClosed) throw closedError('consumer');
-    if (this.#lifetime !== undefined)
-      throw invalid('the consumer already has an active iteration', 'batches');
+    if (this.#lifetime !== undefined) throw invalid('the consumer already has an active iterator', 'batches');
     this.#lifetime = this.#session.beginLifetime(this.#signal);
     return this.#lifetime;
   }

@@ -200,7 +200,7 @@ function finalError(
     return last;
   return new BellwetherError(
     unknownOutcomeError.reason,
-    `${unknownOutcomeError.message}; then ${last.reason}: ${last.message}`,
+    `${unknownOutcomeError.message}; the last error was ${last.reason}: ${last.message}`,
     {
       metadata: unknownOutcomeError.metadata,
       leaderHint: last.leaderHint ?? unknownOutcomeError.leaderHint,

@@ -180,7 +180,7 @@ export function finalError(
   if (unknownOutcomeError !== undefined && unknownOutcomeError !== last) {
     return new BellwetherError(
       unknownOutcomeError.reason,
-      `${unknownOutcomeError.message}; then ${last.reason}: ${last.message}`,
+      `${unknownOutcomeError.message}; the last error was ${last.reason}: ${last.message}`,
       {
         metadata: unknownOutcomeError.metadata,
         leaderHint: last.leaderHint ?? unknownOutcomeError.leaderHint,

@@ -69,7 +69,7 @@ function writePrefix(bytes: Buffer, batch: StreamedBatch, frontBytes: number): v
   at = writeTextField(bytes, at, REQUEST_TAG.TOPIC_ID, batch.topicId);
   bytes[at] = REQUEST_TAG.RECORD_BATCH;
   at = writeVarint(bytes, at + 1, batch.recordBatch.length);
-  invariant(at === frontBytes, 'the encoded request prefix must have the computed size', {
+  invariant(at === frontBytes, 'the size of the encoded request prefix does not match the precomputed size', {
     at,
     frontBytes,
   });

@@ -378,7 +378,10 @@ class BatchingProducer implements Producer {
 }
 
 function sendable(outgoing: Outgoing | undefined): LogRecord {
-  invariant(outgoing !== undefined, 'every input record must have a converted record or an error');
+  invariant(
+    outgoing !== undefined,
+    'record conversion must return a record or an error for every input record',
+  );
   if (outgoing instanceof BellwetherError) throw outgoing;
   return outgoing;
 }

@@ -115,7 +115,7 @@ function checkFitsBatch(record: LogRecord): void {
   const bodyBytes = recordBodySize(record, 0, 0);
   const sizeBytes = BATCH_HEADER_BYTES + varintSize(bodyBytes) + bodyBytes;
   if (sizeBytes <= BATCH_BYTES_MAX) return;
-  const message = `the record requires a batch of ${sizeBytes} bytes, which exceeds the limit of ${BATCH_BYTES_MAX}`;
+  const message = `the record is too large: it requires a batch of ${sizeBytes} bytes, which exceeds the limit of ${BATCH_BYTES_MAX} bytes`;
   const metadata = { size_bytes: String(sizeBytes), limit_bytes: String(BATCH_BYTES_MAX) };
   throw new BellwetherError('RECORD_BATCH_TOO_LARGE', message, { metadata });
 }

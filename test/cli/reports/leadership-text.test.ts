@@ -118,19 +118,25 @@ describe('what speaks against a replica', () => {
     [{ obstacles: ['LAGGING'] }, 'preferred; lagging behind the commit index'],
     [
       { obstacles: ['NOT_HEARD_FROM', 'COOLING_DOWN'], coolDownMs: 12_000 },
-      'preferred; unreachable; recently lost leadership, cool-down ends in 12.0 s',
+      'preferred; unreachable; recently lost leadership; the leader balancing cool-down ends in 12.0 s',
     ],
     [{ obstacles: ['LEARNER'] }, 'preferred; learner, not yet a voter'],
-    [{ obstacles: ['NO_QUORUM'] }, 'preferred; eligible to lead, but no quorum is reachable to elect it'],
+    [
+      { obstacles: ['NO_QUORUM'] },
+      'preferred; eligible to lead, but cannot be elected because no quorum is reachable',
+    ],
     [
       { obstacles: ['BALANCE_OFF'], lagEntries: 0 },
       'preferred; eligible to lead, but leader balancing is disabled; caught up',
     ],
     [
       { obstacles: ['BALANCE_PENDING'] },
-      'preferred; eligible to lead, leader balancing will restore its leadership soon',
+      'preferred; eligible to lead; leader balancing will soon transfer leadership back to this replica',
     ],
-    [{ obstacles: ['OBSTACLE_9'] }, 'preferred; unrecognized obstacle OBSTACLE_9'],
+    [
+      { obstacles: ['OBSTACLE_9'] },
+      'preferred; cannot become the leader for an unrecognized reason: OBSTACLE_9',
+    ],
   ] as const)('%j', (replica, words) => {
     expect(standing(replica)).toBe(words);
   });
