@@ -114,14 +114,14 @@ function isDryRun(name: string, [request]: readonly unknown[]): boolean {
 }
 
 function readOnlyError(name: string): BellwetherError {
-  const message = `${name} is not allowed because the console is read-only: start the broker with --console manage`;
+  const message = `${name} is not allowed because the console is read-only: start the broker with --console manage to allow changes`;
   return new BellwetherError('PERMISSION_DENIED', message, { metadata: { method: name } });
 }
 
 function checkTimeout(argument: unknown): void {
   if (!isObject(argument) || !(Number(argument['timeoutMs']) > TIMEOUT_MS_MAX)) return;
   const max = String(TIMEOUT_MS_MAX);
-  throw new BellwetherError('INVALID_REQUEST', `timeoutMs must be at most ${max} in the console`, {
+  throw new BellwetherError('INVALID_REQUEST', `timeoutMs must be at most ${max} for console requests`, {
     metadata: { field: 'timeoutMs', max },
   });
 }

@@ -60,7 +60,7 @@ export const ERROR_TABLE = {
     code: GRPC_CODE.UNAUTHENTICATED,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The client presented no token or certificate, or its token is invalid.',
+    meaning: 'Authentication failed. The client presented no token or certificate, or the token is invalid.',
     action: 'Provide a valid token (`bellwether token create`) or a client certificate.',
   },
   PERMISSION_DENIED: {
@@ -68,7 +68,7 @@ export const ERROR_TABLE = {
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning:
-      'The user lacks the permission named in the error metadata. This error does not reveal whether the resource exists.',
+      'The user does not have the required permission. The error metadata names the permission. This error does not reveal whether the resource exists.',
     action: 'Ask an administrator to grant the permission (`bellwether grant`).',
   },
   USER_NOT_FOUND: {
@@ -82,7 +82,8 @@ export const ERROR_TABLE = {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning: 'The limit on users, tokens or grants has been reached. The message names the limit.',
+    meaning:
+      'The maximum number of users, tokens or grants has been reached. The error message says which limit was reached.',
     action: 'Remove unused users, tokens or grants.',
   },
   RECORD_BATCH_TOO_LARGE: {
@@ -118,8 +119,7 @@ export const ERROR_TABLE = {
     code: GRPC_CODE.NOT_FOUND,
     outcome: 'NOT_APPLIED',
     retry: 'never',
-    meaning:
-      'The topic was deleted and recreated, so the topic ID and offsets that the client holds are stale.',
+    meaning: 'The topic was deleted and recreated. The topic ID and offsets cached by the client are stale.',
     action: 'Consume the new topic from the beginning, or produce the records again to the new topic.',
   },
   GROUP_NOT_FOUND: {
@@ -163,7 +163,7 @@ export const ERROR_TABLE = {
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning:
-      'The broker cannot be added, removed or replaced in the current cluster state. The message gives the reason.',
+      'The broker cannot be added, removed or replaced in the current cluster state. The error message explains why.',
     action:
       'Resolve the problem that the error message describes, and then retry. For example, add another broker first.',
   },
@@ -172,7 +172,7 @@ export const ERROR_TABLE = {
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning:
-      'A target broker cannot host a replica because the broker is unknown, has not joined yet, or is being removed.',
+      'The partition reassignment was rejected because a target broker is unknown, has not joined the cluster yet, or is being removed.',
     action: 'Specify only active brokers. ListBrokers shows the status of each broker.',
   },
   NO_REASSIGNMENT: {
@@ -188,7 +188,7 @@ export const ERROR_TABLE = {
     retry: 'refresh_metadata',
     meaning: 'The broker is not the leader of the partition. The leader hint identifies the current leader.',
     action:
-      'Retry on the broker in the leader hint. Ignore the hint unless its term is higher than your cached term.',
+      'Retry on the broker named in the leader hint. Use the hint only if its term (leader epoch) is higher than the term in your cached metadata.',
   },
   NO_LEADER: {
     code: GRPC_CODE.UNAVAILABLE,
@@ -228,7 +228,7 @@ export const ERROR_TABLE = {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'same_broker',
-    meaning: 'The partition has reached its limit on uncommitted bytes.',
+    meaning: 'The partition has reached its size limit for writes that are not yet committed.',
     action: 'Retry after a backoff, and reduce the produce rate.',
   },
   BROKER_WRITE_BUFFER_FULL: {
@@ -249,14 +249,15 @@ export const ERROR_TABLE = {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'same_broker',
-    meaning: 'The broker has reached its limit on open streams of this type.',
+    meaning: 'The broker has reached the maximum number of open gRPC streams of the requested type.',
     action: 'Close unused streams, and retry after a backoff.',
   },
   SEND_BUFFER_FULL: {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'same_broker',
-    meaning: 'The producer buffer is full and the limit on pending sends has been reached.',
+    meaning:
+      'The producer buffer is full, and the maximum number of sends are already waiting for buffer space.',
     action: 'Await pending sends before sending more records, or increase bufferBytes.',
   },
   SEND_TIMEOUT: {
@@ -272,13 +273,13 @@ export const ERROR_TABLE = {
     retry: 'never',
     meaning: 'The partition already stores offsets for the maximum number of consumer groups.',
     action:
-      'Delete unused groups (`bellwether group delete`), or set offsets_retention_ms to expire their offsets.',
+      'Delete unused consumer groups (`bellwether group delete`), or set offsets_retention_ms so that their committed offsets expire.',
   },
   TOO_MANY_READS: {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'same_broker',
-    meaning: 'The partition has reached its limit on pending linearizable reads.',
+    meaning: 'The partition has reached the maximum number of pending linearizable reads.',
     action: 'Retry after a backoff, and reduce the request rate.',
   },
   OFFSET_OUT_OF_RANGE: {
@@ -321,24 +322,24 @@ export const ERROR_TABLE = {
     meaning:
       'The consumer group generation in the request is stale. The error metadata contains the current generation for the partition.',
     action:
-      'Stop consuming and rejoin the group. Another member owns the partition, or an operator reset the offset.',
+      'Stop consuming and rejoin the consumer group. The partition was assigned to another member, or an operator reset the committed offset.',
   },
   TARGET_NOT_ELIGIBLE: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning:
-      'The target broker cannot become leader. It is not a voting replica, is unreachable, or is the leader being failed over.',
-    action: 'Choose another target broker, or omit the target.',
+      'The target broker cannot become the leader because it is not a voting replica, is unreachable, or is the leader that the failover replaces.',
+    action: 'Choose another target broker, or omit the target to have one chosen automatically.',
   },
   HISTORY_TRIMMED: {
     code: GRPC_CODE.OUT_OF_RANGE,
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning:
-      'The requested part of the leadership history is no longer retained. The error metadata shows where the retained history starts.',
+      'The requested leader changes are no longer retained in the leadership history. The error metadata shows where the retained history starts.',
     action:
-      'Restart the watch after the sequence number in this error. Call ListFailovers to get any earlier leader changes that are still retained.',
+      'Restart the watch after the sequence number in the error metadata. Call ListFailovers to get any earlier leader changes that are still retained.',
   },
   WATCH_TOO_SLOW: {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
@@ -347,14 +348,14 @@ export const ERROR_TABLE = {
     meaning:
       'The client consumed the watch stream too slowly. The unread leader changes are no longer retained.',
     action:
-      'Restart the watch after the sequence number in this error. Consume the stream faster to avoid falling behind.',
+      'Restart the watch after the sequence number in the error metadata. Consume the stream faster to avoid falling behind.',
   },
   TOO_MANY_WATCHES: {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'refresh_metadata',
-    meaning: 'The broker has reached its limit on open watches.',
-    action: 'Open the watch on another broker, or close unused watches.',
+    meaning: 'The broker has reached the maximum number of open watch streams.',
+    action: 'Open the watch stream on another broker, or close unused watch streams.',
   },
   TRANSFER_ABORTED: {
     code: GRPC_CODE.UNAVAILABLE,
@@ -375,14 +376,16 @@ export const ERROR_TABLE = {
     code: GRPC_CODE.UNAVAILABLE,
     outcome: 'UNKNOWN',
     retry: 'unknown_outcome',
-    meaning: "The broker's disk failed. The broker does not vote or lead until it is restarted.",
+    meaning:
+      "The broker's disk failed. The broker cannot vote in elections or lead partitions until it is restarted.",
     action: 'Use another broker. Check the disk before you restart the failed broker.',
   },
   DISK_FULL: {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'same_broker',
-    meaning: "The broker's disk is full, and only reserved space remains. The broker still serves reads.",
+    meaning:
+      "The broker's disk is full except for the reserved space. The broker rejects produce requests but still serves reads.",
     action:
       'Delete records or topics, lower retention, or free disk space. Writes then resume automatically.',
   },
@@ -391,9 +394,9 @@ export const ERROR_TABLE = {
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning:
-      'The journal is corrupt, and the damage is not a torn final write. The error message gives the file and position.',
+      'The journal (write-ahead log) is corrupt and cannot be recovered automatically. The error message gives the file and byte position.',
     action:
-      'Keep the damaged data directory and replace the broker. Never restore an older copy of the directory, because the copy lacks recent votes and acknowledged writes.',
+      'Keep the damaged data directory and replace the broker (`bellwether broker replace ID`). Never restore an older copy of the directory: the copy lacks recent Raft votes and acknowledged writes.',
   },
   DATA_DIRECTORY_UNUSABLE: {
     code: GRPC_CODE.FAILED_PRECONDITION,
@@ -415,7 +418,7 @@ export const ERROR_TABLE = {
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning: 'The data directory belongs to another broker or another cluster.',
-    action: "Use this broker's own data directory or an empty directory.",
+    action: "Set --data to this broker's own data directory or to an empty directory.",
   },
   ADDRESS_UNAVAILABLE: {
     code: GRPC_CODE.FAILED_PRECONDITION,
@@ -430,8 +433,8 @@ export const ERROR_TABLE = {
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning:
-      'A TLS certificate or private key file cannot be read, or the TLS files do not match each other.',
-    action: 'Correct the file named in the message.',
+      'A TLS certificate or private key file cannot be read, or the certificate does not match the private key or CA.',
+    action: 'Correct the TLS file named in the error message.',
   },
   CERTIFICATE_REFUSED: {
     code: GRPC_CODE.UNAUTHENTICATED,
@@ -447,16 +450,16 @@ export const ERROR_TABLE = {
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning:
-      'A broker was rejected by the cluster. Possible causes: a different cluster ID, an unexpected or duplicate broker ID, a lost disk, a removed broker, or an outdated release.',
+      'The cluster rejected a broker. The broker may have a different cluster ID, an unexpected or duplicate broker ID, or an outdated release. It may also have lost its disk or been removed from the cluster.',
     action:
-      'Check --peers and --data on the rejected broker and on its peer. If a disk was lost, run `bellwether broker replace ID`.',
+      'Check --peers and --data on both the rejected broker and the broker that rejected it. If a disk was lost, run `bellwether broker replace ID`.',
   },
   FEATURE_LEVEL_TOO_LOW: {
     code: GRPC_CODE.FAILED_PRECONDITION,
     outcome: 'NOT_APPLIED',
     retry: 'never',
     meaning:
-      'The request needs a higher feature level. The cluster may still have brokers on an older release.',
+      'The request requires a higher cluster feature level. Some brokers may still be running an older release.',
     action: 'Upgrade all brokers, and retry after `bellwether health` shows the new feature level.',
   },
   CONNECTION_FAILED: {
@@ -486,7 +489,7 @@ export const ERROR_TABLE = {
     retry: 'never',
     meaning: 'The client or producer was closed before the request was sent.',
     action:
-      "Create a new client, or close the client only after all requests are sent. A producer's flush() and close() wait for pending sends.",
+      "Create a new client, or close the client only after all requests are sent. To wait for a producer's pending sends, await flush() or close().",
   },
   INTERNAL: {
     code: GRPC_CODE.INTERNAL,

@@ -48,7 +48,10 @@ export class KeyHistory {
 
   #addSend(send: Send): void {
     const { key, value, offset } = send;
-    invariant(!this.sendOf.has(value), 'a value must be sent to a key only once', { key, value });
+    invariant(!this.sendOf.has(value), 'the same value must not be sent to the same key twice', {
+      key,
+      value,
+    });
     this.sendOf.set(value, send);
     this.sends.push(send);
     if (send.outcome === 'ok' && offset !== undefined)

@@ -19,7 +19,7 @@ export function checkSendOrder(history: KeyHistory, findings: Findings): void {
         operations: [last.send, send],
         text:
           `process ${send.process} sent value ${send.value} of ${history.key} after ${last.send.value}, ` +
-          `but its offset ${offset} is not greater than ${last.offset}`,
+          `but the later send has offset ${offset}, which is not greater than ${last.offset}`,
       }));
     }
     // A send with an unknown outcome can be appended at any later time, so it does not constrain later sends.

@@ -22,7 +22,7 @@ function checkAcknowledged(history: KeyHistory, send: Send, findings: Findings):
       offsets: [offset, read.offset],
       values: [value],
       operations: [send, read.operation],
-      text: `value ${value} of ${key} was acknowledged at offset ${offset} and read at ${read.offset}`,
+      text: `value ${value} of ${key} was acknowledged at offset ${offset} but was read at offset ${read.offset}`,
     }));
     return;
   }

@@ -30,7 +30,7 @@ export interface Request {
 /** Wraps a raw SASL token (SaslHandshake v0) in a SaslAuthenticate request. */
 export function readRawSaslToken(frame: Buffer): Request {
   const handler = API_HANDLERS.get(SASL_AUTHENTICATE.key);
-  invariant(handler !== undefined, 'SaslAuthenticate must have a handler');
+  invariant(handler !== undefined, 'no request handler is registered for SaslAuthenticate');
   const size = Buffer.alloc(4);
   size.writeInt32BE(frame.length);
   const body = new WireReader(Buffer.concat([size, frame]));

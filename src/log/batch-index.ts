@@ -84,10 +84,14 @@ export class BatchIndex {
   }
 
   push(baseOffset: Offset, { index, endOffset, maxTimestampMs, bytes }: BatchSpan): void {
-    invariant(baseOffset >= this.endOffset, 'batch offsets must increase', {
-      base: baseOffset,
-      end: this.endOffset,
-    });
+    invariant(
+      baseOffset >= this.endOffset,
+      'the base offset of a batch must not be below the end offset of the previous batch',
+      {
+        base: baseOffset,
+        end: this.endOffset,
+      },
+    );
     this.#endBytes.push(this.#bytesOfFirst(this.count) + bytes);
     this.#indexes.push(index);
     this.#endOffsets.push(endOffset);

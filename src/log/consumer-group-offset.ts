@@ -96,8 +96,10 @@ export function readGroupOffset(cursor: ByteCursor): ConsumerGroupOffset {
   const offset = asOffset(readVarlong(cursor));
   const generation = readVarint(cursor);
   const committedAtMs = readVarlong(cursor);
-  invariant(generation >= NO_GENERATION, 'a generation must not be negative', { generation });
-  invariant(committedAtMs >= 0, 'a commit time must not be negative', { committedAtMs });
+  invariant(generation >= NO_GENERATION, 'the consumer group generation must not be negative', {
+    generation,
+  });
+  invariant(committedAtMs >= 0, 'the offset commit timestamp must not be negative', { committedAtMs });
   return { offset, generation: generation === NO_GENERATION ? undefined : generation, committedAtMs };
 }
 

@@ -200,7 +200,11 @@ export class PartitionLog {
 
   appended(entry: Entry): void {
     const { index, term, kind, payload } = entry;
-    invariant(index > this.#compactedIndex, 'an appended entry must follow the snapshot', { index });
+    invariant(
+      index > this.#compactedIndex,
+      'the index of an appended entry must be greater than the snapshot index',
+      { index },
+    );
     const isNew = index > this.#effectIndex;
     switch (kind) {
       case ENTRY_KIND.RECORD_BATCH: {
@@ -226,7 +230,7 @@ export class PartitionLog {
       case ENTRY_KIND.MEMBERSHIP:
         break;
       case ENTRY_KIND.CLUSTER_COMMAND:
-        invariant(false, 'a partition log must not contain cluster commands', { index });
+        invariant(false, 'a partition log must not contain cluster metadata commands', { index });
     }
   }
 
@@ -324,7 +328,7 @@ export class PartitionLog {
     const decoded = decodePartitionSnapshot(snapshot.data);
     const { appliedIndex, baseOffset } = decoded;
     const { index } = snapshot;
-    invariant(appliedIndex >= index, 'a snapshot must cover only applied entries (I14)', {
+    invariant(appliedIndex >= index, 'the snapshot index must not exceed the applied index (I14)', {
       appliedIndex,
       index,
     });
@@ -397,12 +401,12 @@ export class PartitionLog {
 
   /** Discards the batches up to `index` after a local snapshot has replaced their entries. */
   compactedTo(index: LogIndex): void {
-    invariant(index <= this.#committedIndex, 'only committed entries may be discarded by a snapshot', {
+    invariant(index <= this.#committedIndex, 'a snapshot may discard only committed entries', {
       index,
     });
     const deleted = this.#deletedBatches();
     const gone = this.#batches.countUpToIndex(index);
-    invariant(gone <= deleted, 'only deleted records may be discarded by a snapshot', {
+    invariant(gone <= deleted, 'a snapshot may discard only records below the log start offset', {
       index,
       gone,
       deleted,

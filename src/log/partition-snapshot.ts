@@ -73,7 +73,7 @@ export function encodePartitionSnapshot(snapshot: PartitionSnapshot): Uint8Array
     if (hasMetadata) position = writeOffsetMetadata(bytes, position, offset);
   }
   position = writeProducers(bytes, position, snapshot.producers);
-  invariant(position === bytes.length, 'a serialized snapshot must match its computed size');
+  invariant(position === bytes.length, 'the serialized snapshot size must match the computed size');
   return bytes;
 }
 

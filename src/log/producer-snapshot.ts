@@ -69,10 +69,14 @@ export function readProducers(cursor: ByteCursor): Producers {
     const id = readVarlong(cursor);
     const epoch = readVarint(cursor);
     const count = readVarint(cursor);
-    invariant(count >= 1 && count <= PRODUCER_WINDOW_BATCHES, 'producer batch count is out of range', {
-      id,
-      count,
-    });
+    invariant(
+      count >= 1 && count <= PRODUCER_WINDOW_BATCHES,
+      'the number of batches for a producer in the snapshot is out of range',
+      {
+        id,
+        count,
+      },
+    );
     const batches: ProducerBatch[] = [];
     while (batches.length < count) {
       const firstSequence = readVarint(cursor);

@@ -51,12 +51,12 @@ export class BrokerMetrics {
   );
   readonly failoverPhases: Labelled<'phase', Histogram> = this.registry.histograms(
     'failover_phase_seconds',
-    'Duration of leader changes to this broker, by phase.',
+    'Duration of each phase of the leader changes in which this broker became the leader.',
   );
 
   readonly peerLosses: Labelled<'peer' | 'cause', Counter> = this.registry.counters(
     'peer_losses_total',
-    'Number of times the link to a peer broker went down, by peer and cause.',
+    'Number of times the connection to a peer broker was lost, by peer and cause.',
   );
   readonly peerRoundTrips: Labelled<'peer', Histogram> = this.registry.histograms(
     'peer_round_trip_seconds',

@@ -62,11 +62,11 @@ export class WritePhases {
   constructor(registry: Registry) {
     const total = registry.histograms<'acks'>(
       'produce_seconds',
-      'Produce latency from receiving a record batch to acknowledging it, by acks setting.',
+      'Produce latency by acks setting, measured from when the broker receives a record batch until it sends the acknowledgment.',
     );
     const phases = registry.histograms<'phase'>(
       'produce_phase_seconds',
-      'Produce latency by phase. The durable and replicated phases overlap: both start when the batch is appended.',
+      'Produce latency by phase. The "durable" (fsync) and "replicated" phases overlap because both start when the batch is appended.',
     );
     const of = <Name extends string>(names: readonly Name[], series: (name: Name) => Histogram) =>
       Object.fromEntries(names.map((name) => [name, series(name)])) as Record<Name, Histogram>;

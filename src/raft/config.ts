@@ -141,7 +141,10 @@ export interface RaftConfig {
 
 export function validateRaftConfig(config: RaftConfig): void {
   const { tuning } = config;
-  invariant(new Set(config.voters).size === config.voters.length, 'voters must be distinct');
+  invariant(
+    new Set(config.voters).size === config.voters.length,
+    'the voter list must not contain duplicates',
+  );
   invariant(
     config.initialLeader === undefined || config.voters.includes(config.initialLeader),
     'the initial leader must be a voter',
@@ -149,10 +152,10 @@ export function validateRaftConfig(config: RaftConfig): void {
   invariant(tuning.electionTimeoutMsMin > 0, 'the election timeout must be positive');
   invariant(
     tuning.electionTimeoutMsMax > tuning.electionTimeoutMsMin,
-    'the maximum election timeout must exceed the minimum',
+    'the maximum election timeout must be greater than the minimum election timeout',
   );
   invariant(
     tuning.inflightMessagesMax > 0 && tuning.inflightBytesMax > 0,
-    'the in-flight limits must be positive',
+    'the limits on in-flight AppendEntries requests must be positive',
   );
 }

@@ -32,7 +32,10 @@ const PRE_VOTE_DEFER_RANKS = 5;
  * and does not increment the term. Skips peers that are down.
  */
 export function startPreVote(state: RaftState, nowMs: number): void {
-  invariant(state.role !== 'leader' && isVoter(state), 'only a voter that is not the leader may campaign');
+  invariant(
+    state.role !== 'leader' && isVoter(state),
+    'cannot start an election: this replica is not a voter or is already the leader',
+  );
   state.role = 'preCandidate';
   state.leader = undefined;
   state.campaign = { votes: new Map(), leadershipTransfer: false, ownVoteSequence: undefined };
@@ -47,7 +50,10 @@ export function startPreVote(state: RaftState, nowMs: number): void {
  * does it count that vote and send vote requests, so it never campaigns twice in one term.
  */
 export function startCampaign(state: RaftState, nowMs: number, leadershipTransfer: boolean): void {
-  invariant(state.role !== 'leader' && isVoter(state), 'only a voter that is not the leader may campaign');
+  invariant(
+    state.role !== 'leader' && isVoter(state),
+    'cannot start an election: this replica is not a voter or is already the leader',
+  );
   if (state.leader !== undefined) recordDeposed(state, nowMs, state.leader);
   state.role = 'candidate';
   state.term = asTerm(state.term + 1);

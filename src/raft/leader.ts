@@ -96,10 +96,14 @@ export function onAppendReply(state: RaftState, nowMs: number, reply: AppendRepl
   if (leadership === undefined || progress === undefined || reply.term < state.term) return;
   progress.ackedRound(reply.readRound);
   if (reply.accepted) {
-    invariant(reply.matchIndex <= state.log.lastIndex, 'a match index must not exceed the last index (I16)', {
-      match: reply.matchIndex,
-      last: state.log.lastIndex,
-    });
+    invariant(
+      reply.matchIndex <= state.log.lastIndex,
+      "a follower's match index must not exceed the leader's last log index (I16)",
+      {
+        match: reply.matchIndex,
+        last: state.log.lastIndex,
+      },
+    );
     progress.accepted(nowMs, reply.matchIndex, reply.commitIndex, state.log.lastIndex, state.log.commitIndex);
     advanceCommit(state, nowMs);
     advanceTransfer(state, nowMs);
@@ -250,7 +254,7 @@ function sendAppend(
   const prevLogTerm = state.log.termAt(prevLogIndex);
   invariant(
     prevLogTerm !== undefined,
-    "the entry before a follower's next index must be in the leader's log",
+    "the leader's log must contain the entry at the follower's nextIndex - 1",
     {
       prevLogIndex,
     },

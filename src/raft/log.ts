@@ -102,7 +102,7 @@ export class RaftLog {
     this.#durable = new DurabilityTracker(this.#last);
     invariant(
       base <= this.#last && commit <= this.#last,
-      'the base and commit indexes must not exceed the last index (I14)',
+      'the snapshot index and the commit index must not exceed the last log index (I14)',
       {
         base,
         commit,
@@ -216,11 +216,15 @@ export class RaftLog {
    * exceeds the limit. Returns an empty list if the entries are temporarily unreadable.
    */
   entries(from: LogIndex, bytesMax: number): readonly Entry[] {
-    invariant(from > this.baseIndex && from <= this.#last, 'a read must start within the log', {
-      from,
-      base: this.baseIndex,
-      last: this.#last,
-    });
+    invariant(
+      from > this.baseIndex && from <= this.#last,
+      'cannot read log entries: the start index is out of range',
+      {
+        from,
+        base: this.baseIndex,
+        last: this.#last,
+      },
+    );
     const firstUnwritten = this.#unwritten[0]?.index ?? this.#last + 1;
     if (from < firstUnwritten) return this.#source.entries(from, asLogIndex(firstUnwritten), bytesMax);
     const result: Entry[] = [];
@@ -282,12 +286,16 @@ export class RaftLog {
   compact(index: LogIndex, data: Uint8Array): void {
     const term = this.termAt(index);
     const known = index > this.baseIndex && index <= Math.min(this.#commit, this.durableIndex);
-    invariant(known && term !== undefined, 'only committed and durable entries may be compacted (I14)', {
-      index,
-      base: this.baseIndex,
-      commit: this.#commit,
-      durable: this.durableIndex,
-    });
+    invariant(
+      known && term !== undefined,
+      'only entries that are both committed and durable may be compacted (I14)',
+      {
+        index,
+        base: this.baseIndex,
+        commit: this.#commit,
+        durable: this.durableIndex,
+      },
+    );
     this.#memberships.compactTo(index);
     const { membership } = this.#memberships.at(index);
     this.#setSnapshot({ index, term, membership, data });
@@ -298,10 +306,14 @@ export class RaftLog {
    * still counts as durable, because the snapshot covers it.
    */
   restore(snapshot: Snapshot): void {
-    invariant(snapshot.index > this.#commit, 'a restored snapshot must be ahead of the commit index (I14)', {
-      index: snapshot.index,
-      commit: this.#commit,
-    });
+    invariant(
+      snapshot.index > this.#commit,
+      'the index of a restored snapshot must be greater than the commit index (I14)',
+      {
+        index: snapshot.index,
+        commit: this.#commit,
+      },
+    );
     this.#durable.truncateTo(this.#commit);
     this.#unwritten = [];
     this.#terms.truncateFrom(BEFORE_FIRST);

@@ -27,7 +27,7 @@ export function encodeMembership({ voters, learners }: Membership): Uint8Array {
   const all = [...voters, ...learners];
   invariant(
     all.every((id) => BROKER_ID.test(id)),
-    'broker IDs must be valid',
+    'cannot encode the Raft membership: it contains an invalid broker ID',
     { members: all.join() },
   );
   checkDistinct({ voters, learners });
@@ -67,14 +67,16 @@ function textOf(payload: Uint8Array): string {
 
 function checkDistinct({ voters, learners }: Membership): void {
   const all = [...voters, ...learners];
-  invariant(new Set(all).size === all.length, 'members must be distinct', { members: all.join() });
+  invariant(new Set(all).size === all.length, 'the Raft membership must not contain duplicate broker IDs', {
+    members: all.join(),
+  });
 }
 
 function names(text: string): readonly BrokerId[] {
   const found = text === '' ? [] : text.split(',');
   invariant(
     found.every((id) => BROKER_ID.test(id)),
-    'broker IDs must be valid',
+    'cannot decode the Raft membership: it contains an invalid broker ID',
     { text },
   );
   return found;

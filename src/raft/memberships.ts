@@ -36,7 +36,7 @@ export class Memberships {
   /** The latest membership in the log, whether or not it is committed. */
   get newest(): MembershipAt {
     const newest = this.#known.at(-1);
-    invariant(newest !== undefined, 'a log must have a membership');
+    invariant(newest !== undefined, 'the Raft log must have at least one membership configuration');
     return newest;
   }
 
@@ -49,7 +49,7 @@ export class Memberships {
   /** Returns the latest membership at or before `index`, which must not be below the base of the log. */
   at(index: LogIndex): MembershipAt {
     const found = this.#known.findLast((one) => one.index <= index);
-    invariant(found !== undefined, 'every log index must have a membership', { index });
+    invariant(found !== undefined, 'no Raft membership configuration was found for the log index', { index });
     return found;
   }
 

@@ -88,7 +88,10 @@ export class Progress {
       this.probing = true;
       return;
     }
-    invariant(last >= this.next - 1, 'entries must be sent in order', { last, next: this.next });
+    invariant(last >= this.next - 1, 'log entries must be sent to a follower in index order', {
+      last,
+      next: this.next,
+    });
     if (last < this.next) return;
     this.#inflight.push({ last, bytes });
     this.#inflightBytes += bytes;
@@ -169,9 +172,13 @@ export class Progress {
 
   /** Starts a snapshot transfer. */
   toSnapshot(snapshot: Snapshot): void {
-    invariant(snapshot.index > this.match, 'a snapshot must be ahead of the match index', {
-      match: this.match,
-    });
+    invariant(
+      snapshot.index > this.match,
+      "the snapshot index must be greater than the follower's match index",
+      {
+        match: this.match,
+      },
+    );
     this.toProbe();
     this.state = 'snapshot';
     this.sending = { snapshot, checksum: crc32c(snapshot.data), nextByte: undefined };

@@ -327,9 +327,13 @@ export class Raft {
   /** Reports that the writes of all `Ready` batches up to `sequence` are durable. */
   persisted(nowMs: number, sequence: number): void {
     const state = this.#state;
-    invariant(sequence <= state.writeSequence, 'only a submitted write may be reported as durable', {
-      sequence,
-    });
+    invariant(
+      sequence <= state.writeSequence,
+      'a write was reported as durable before it was submitted to storage',
+      {
+        sequence,
+      },
+    );
     if (sequence <= state.persistedSequence) return;
     state.persistedSequence = sequence;
     state.log.persisted(sequence);

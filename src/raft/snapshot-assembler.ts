@@ -32,7 +32,7 @@ export class SnapshotAssembler {
     if (offset !== this.#receivedBytes) return;
     invariant(
       offset + chunk.length <= this.#data.length,
-      'a chunk must not extend past the end of its snapshot',
+      'a snapshot chunk must not extend past the end of the snapshot',
       { offset },
     );
     this.#data.set(chunk, offset);

@@ -28,7 +28,7 @@ export function sendChunk(state: RaftState, nowMs: number, peer: BrokerId, progr
     progress.toSnapshot(state.log.snapshot);
   }
   const { sending } = progress;
-  invariant(sending !== undefined, 'a snapshot transfer must be in progress');
+  invariant(sending !== undefined, 'cannot send a snapshot chunk: no snapshot transfer is in progress');
   const { snapshot, checksum, nextByte } = sending;
   const endByte = (nextByte ?? 0) + state.config.tuning.snapshotChunkBytes;
   state.messages.push({

@@ -13,7 +13,7 @@ import { isUnwritten, mayCampaign, type RaftState } from './state.js';
  * than this replica. The response handlers count only responses from members.
  */
 export function step(state: RaftState, nowMs: number, message: Message): void {
-  invariant(message.to === state.config.id, 'a message must be addressed to this replica', {
+  invariant(message.to === state.config.id, 'received a Raft message that is addressed to another replica', {
     to: message.to,
   });
   if (message.from === state.config.id) return;

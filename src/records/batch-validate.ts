@@ -128,7 +128,9 @@ export function checkBatchAttributes(attributes: number): RecordBatchRejection |
     return unsupported('control record batches are not supported', { attributes });
   }
   if ((attributes & ~(BATCH_ATTRIBUTE.LOG_APPEND_TIME | BATCH_ATTRIBUTE.COMPRESSION_MASK)) !== 0) {
-    return unsupported('the record batch has a delete horizon or unknown attributes', { attributes });
+    return unsupported('the record batch sets the delete horizon flag or an unknown attribute flag', {
+      attributes,
+    });
   }
   return undefined;
 }
@@ -203,7 +205,7 @@ export function validateRecords(
       });
     }
     if (walk.offsetDelta !== nth) {
-      return corrupt('the offset delta of a record does not match its position', {
+      return corrupt('the offset delta of a record does not match its position in the batch', {
         record: nth,
         offset_delta: walk.offsetDelta,
       });

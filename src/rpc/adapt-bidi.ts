@@ -101,7 +101,7 @@ class ServerStream<Req, Res> implements BidiStream<Req, Res> {
     // 'cancelled' is the only notification. grpc-js also emits 'cancelled' after a normal close. In that case,
     // `#end` has no effect.
     call.on('cancelled', () => {
-      this.#onDisconnected('the client cancelled the stream or its connection was lost');
+      this.#onDisconnected('the client cancelled the stream, or the connection was lost');
     });
     // `close()` intentionally emits an 'error' event, which would crash the process without a listener.
     call.on('error', (error: Error) => {
@@ -200,7 +200,7 @@ class ServerStream<Req, Res> implements BidiStream<Req, Res> {
 function sendBufferExceeded(bufferedBytes: number, sizeBytes: number, maxBytes: number): BellwetherError {
   return new BellwetherError(
     'CONNECTION_LOST',
-    `the client is reading too slowly: ${String(bufferedBytes)} bytes are buffered, and adding ${String(sizeBytes)} bytes would exceed the send buffer limit of ${String(maxBytes)}`,
+    `the client is reading too slowly: ${String(bufferedBytes)} bytes are buffered, and adding ${String(sizeBytes)} bytes would exceed the send buffer limit of ${String(maxBytes)} bytes`,
     {
       metadata: {
         buffered_bytes: String(bufferedBytes),

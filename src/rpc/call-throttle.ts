@@ -45,7 +45,7 @@ class CallThrottle {
 export function throttleCalls(server: Server): string | undefined {
   const http2Servers = http2ServersOf(server);
   if (http2Servers === undefined)
-    return 'cannot access the HTTP/2 servers of this grpc-js version: a burst of calls may block the event loop';
+    return 'cannot access the HTTP/2 servers of this grpc-js version, so call throttling is disabled and a burst of calls may block the event loop';
   const throttle = new CallThrottle();
   for (const http2Server of http2Servers) {
     const listeners = http2Server.listeners('stream');

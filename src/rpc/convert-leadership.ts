@@ -40,7 +40,8 @@ export function causeToWire(cause: LeadershipCause): WireCause {
  */
 function causeFromWire<C extends LeadershipCause>(causes: readonly C[], wire: WireCause): C {
   const cause = causes.find((each) => WireCause[each] === wire);
-  if (cause === undefined) throw invalid('cause', 'is not a valid cause for this message', wire);
+  if (cause === undefined)
+    throw invalid('cause', 'is not a valid leader change cause for this message type', wire);
   return cause;
 }
 

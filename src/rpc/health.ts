@@ -59,7 +59,7 @@ function trackWatchCalls(
   watchCalls: Set<WatchCall>,
 ): UntypedServiceImplementation {
   const watch = handlers['watch'] as WatchHandler | undefined;
-  invariant(watch !== undefined, 'grpc-health-check must implement Watch');
+  invariant(watch !== undefined, 'the grpc-health-check package must implement the Watch method');
   const trackingWatch: WatchHandler = (call) => {
     watchCalls.add(call);
     call.on('cancelled', () => watchCalls.delete(call));

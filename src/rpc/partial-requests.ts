@@ -126,7 +126,7 @@ class PartialRequestTracker {
 export function limitPartialRequests(server: Server, limits: PartialRequestLimits): string | undefined {
   const http2Servers = http2ServersOf(server);
   if (http2Servers === undefined)
-    return 'cannot access the HTTP/2 servers of this grpc-js version: memory for partially received requests is not limited';
+    return 'cannot access the HTTP/2 servers of this grpc-js version, so the memory limit for partially received requests is disabled';
   const tracker = new PartialRequestTracker(limits);
   for (const http2Server of http2Servers) {
     http2Server.on('stream', (stream: ServerHttp2Stream) => {

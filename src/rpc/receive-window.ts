@@ -54,7 +54,7 @@ export function http2ServersOf(server: Server): readonly Http2Server[] | undefin
 }
 
 function warning(field: string): string {
-  return `cannot access ${field} in this grpc-js version: the receive window stays at 65535 bytes, which reduces write throughput`;
+  return `cannot access ${field} in this grpc-js version, so the HTTP/2 flow-control window stays at 65535 bytes and write throughput is reduced`;
 }
 
 function property(owner: object, name: string): unknown {

@@ -76,7 +76,7 @@ class UnreadResponseTracker {
 export function limitUnreadResponses(server: Server, limits: UnreadResponseLimits): string | undefined {
   const http2Servers = http2ServersOf(server);
   if (http2Servers === undefined)
-    return 'cannot access the HTTP/2 servers of this grpc-js version: memory for unread responses is not limited';
+    return 'cannot access the HTTP/2 servers of this grpc-js version, so the memory limit for responses that clients have not read is disabled';
   const tracker = new UnreadResponseTracker(limits);
   for (const http2Server of http2Servers) {
     http2Server.on('stream', (stream: ServerHttp2Stream) => {

@@ -301,7 +301,7 @@ const brokerSchema = z
 function peersProblem({ id, peers, join }: { id: string; peers: Map<string, string>; join: boolean }) {
   if (!join) {
     if (peers.has(id)) return undefined;
-    return `does not include this broker, ${id}; a broker that joined an existing cluster needs --join on every start`;
+    return `does not include this broker, ${id}; if this broker joined an existing cluster, pass --join every time you start it`;
   }
   const others = [...peers.keys()].filter((peer) => peer !== id);
   return others.length > 0 ? undefined : 'must include at least one broker of the cluster to join';

@@ -80,12 +80,12 @@ function ownGauges({ broker, streams, census }: GaugeParts): Gauge[] {
     ],
     [
       'unanswered_bytes',
-      'Bytes of record batches in produce requests that are awaiting a response.',
+      'Total size in bytes of the record batches in in-flight produce requests.',
       () => streams.inFlightBytes,
     ],
     [
       'series_dropped',
-      'Number of topics and (consumer group, topic) pairs that are aggregated under the _other label because the time series limit was reached.',
+      'Number of topics and (consumer group, topic) pairs that exceed the metric cardinality limit. Their metrics are aggregated under the _other label.',
       () => metrics.topics.dropped + census.counts.dropped,
     ],
   ];
@@ -138,7 +138,7 @@ function addStates(registry: Registry, { broker, streams, census, connections }:
   );
   add(
     'cluster_brokers',
-    'Number of brokers in the cluster that this broker considers alive (heard) or unreachable (silent).',
+    'Number of brokers in the cluster, by state as seen from this broker: "heard" (alive) or "silent" (unreachable).',
     'state',
     () => {
       const ids = [...broker.cluster.state.brokers.keys()];
@@ -148,7 +148,7 @@ function addStates(registry: Registry, { broker, streams, census, connections }:
   );
   add(
     'unready_reason',
-    '1 if the labeled condition is preventing this broker from being ready, otherwise 0.',
+    '1 if the condition in the reason label is causing the readiness check to fail, otherwise 0.',
     'reason',
     () => {
       const reasons = new Set<string>(census.unreadyCauses.map(({ reason }) => reason));
@@ -177,10 +177,10 @@ function addPeers(registry: Registry, { broker, queuedBytes }: GaugeParts): void
       broker.peers.ids.map((peer) => ({ labels: { peer }, value: read(peer) })),
     );
   };
-  add('peer_up', '1 if this broker and the peer can reach each other, otherwise 0.', (peer) =>
+  add('peer_up', '1 if this broker and the peer broker can reach each other, otherwise 0.', (peer) =>
     Number(broker.isAlive(peer)),
   );
-  add('peer_queued_bytes', 'Bytes queued for sending to the peer.', queuedBytes);
+  add('peer_queued_bytes', 'Bytes in the send queue for each peer broker.', queuedBytes);
 }
 
 function addTopics(registry: Registry, { census }: GaugeParts): void {
@@ -192,15 +192,15 @@ function addTopics(registry: Registry, { census }: GaugeParts): void {
   );
   const lags = (value: (lag: PartitionStatsCollector['counts']['lags'][number]) => number) => (): Sample[] =>
     census.counts.lags.map((lag) => ({ labels: { group: lag.group, topic: lag.topic }, value: value(lag) }));
-  const led = 'in the partitions that this broker leads';
+  const led = 'Includes only partitions that this broker leads';
   add(
     'consumer_lag_records',
-    `Consumer lag in records, by consumer group and topic, ${led}.`,
+    `Consumer lag in records, by consumer group and topic. ${led}.`,
     lags(({ records }) => records),
   );
   add(
     'consumer_lag_seconds',
-    `Age in seconds of the oldest record that a consumer group has not consumed, ${led}.`,
+    `Consumer lag in seconds: the age of the oldest record that the consumer group has not consumed. ${led}.`,
     lags(({ ms }) => ms / 1_000),
   );
 }

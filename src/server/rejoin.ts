@@ -55,7 +55,7 @@ export async function rejoin(
   const { config, log } = options;
   log(
     'warn',
-    'this broker may have lost votes or acknowledged entries; rejoining the cluster with an empty data directory',
+    'this broker may have lost Raft votes or acknowledged log entries, so it is rejoining the cluster with an empty data directory',
     {
       cause: cause.message,
     },
@@ -72,9 +72,13 @@ export async function rejoin(
     for (let loggedMs = performance.now(); !(await cluster.tryRejoin(incarnation, cause));) {
       if (performance.now() - loggedMs >= LIMITS.waitLogMs) {
         loggedMs = performance.now();
-        log('warn', 'waiting for the other brokers to remove the replicas of the lost disk', {
-          last: cluster.lastResponse,
-        });
+        log(
+          'warn',
+          'waiting for the other brokers to remove the replicas that were stored on the lost disk',
+          {
+            last: cluster.lastResponse,
+          },
+        );
       }
       await delay(LIMITS.rejoinRetryMs);
       if (isStopped) return false;

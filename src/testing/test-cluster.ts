@@ -112,7 +112,10 @@ function testCluster(cluster: EmbeddedCluster): TestCluster {
     const known = cluster.brokers.find(({ id }) => id === broker);
     if (known === undefined) throw invalidBroker(`broker ${broker} does not exist`);
     if (running.includes(broker)) throw invalidBroker(`broker ${broker} is already running`);
-    if (links.isCut(broker)) throw invalidBroker(`a link of broker ${broker} is cut: call heal() first`);
+    if (links.isCut(broker))
+      throw invalidBroker(
+        `cannot restart broker ${broker} during a simulated network partition: call heal() first`,
+      );
     await known.restart();
     const ids = cluster.brokers.map(({ id }) => id);
     running.splice(0, running.length, ...ids.filter((id) => id === broker || running.includes(id)));
@@ -188,7 +191,7 @@ class Links {
 
 function brokerOf(cluster: EmbeddedCluster, name: string): EmbeddedBroker {
   const broker = cluster.brokers.find(({ id }) => id === name);
-  invariant(broker !== undefined, 'the broker must belong to the cluster', { name });
+  invariant(broker !== undefined, 'the test cluster has no broker with this ID', { name });
   return broker;
 }
 

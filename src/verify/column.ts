@@ -16,13 +16,13 @@ export class Column {
     const at = this.#length % BLOCK_LENGTH;
     if (at === 0) this.#blocks.push(new Float64Array(BLOCK_LENGTH));
     const block = this.#blocks[this.#blocks.length - 1];
-    invariant(block !== undefined, 'a block must be allocated before it is written');
+    invariant(block !== undefined, 'a column block must be allocated before a value is written to it');
     block[at] = value;
     this.#length += 1;
   }
 
   at(index: number): number {
-    invariant(index >= 0 && index < this.#length, 'index must be within the column', {
+    invariant(index >= 0 && index < this.#length, 'column index out of range', {
       index,
       length: this.#length,
     });

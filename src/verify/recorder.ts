@@ -125,7 +125,7 @@ export class Recorder {
 
   #at(ref: PartitionRef): Partition {
     const partition = this.#partitions[ref.partition];
-    invariant(partition !== undefined, 'the partition must belong to the verify topic', {
+    invariant(partition !== undefined, 'the partition does not exist in the topic being verified', {
       partition: ref.partition,
     });
     return partition;

@@ -58,6 +58,6 @@ function encodeBatches(response: BatchResponse): Buffer {
   at = writeNumberField(bytes, at, TAG.LOG_START_OFFSET, logStartOffset);
   at = writeNumberField(bytes, at, TAG.NEXT_OFFSET, nextOffset);
   at = writeTextField(bytes, at, TAG.TOPIC_ID, topicId);
-  invariant(at === size, 'the encoded response must have the computed size', { at, size });
+  invariant(at === size, 'the encoded response size must match the computed size', { at, size });
   return bytes;
 }

@@ -85,7 +85,7 @@ export function encodeProduceStreamResponse(response: ProduceStreamResponse): Bu
   at = writeNumberField(bytes, at, RESPONSE_TAG.TERM, term);
   at = writeNumberField(bytes, at, RESPONSE_TAG.RECORD_COUNT, recordCount);
   at = writeNumberField(bytes, at, RESPONSE_TAG.DUPLICATE, duplicate);
-  invariant(at === size, 'the encoded response must have the computed size', { at, size });
+  invariant(at === size, 'the encoded response size must match the computed size', { at, size });
   return bytes;
 }
 

@@ -77,7 +77,7 @@ describe('the report', () => {
 
   it('refuses a history in which a key was sent one value twice: it proves nothing', () => {
     expect(() => checkHistory([sent(1, 7, 0), sent(2, 7, 1)])).toThrow(
-      /a value must be sent to a key only once/,
+      /the same value must not be sent to the same key twice/,
     );
   });
 

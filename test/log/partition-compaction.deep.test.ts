@@ -203,7 +203,7 @@ describe('a partition that compacts its log', () => {
     expect([log.compactable(), log.indexOfOffset(asOffset(7))]).toEqual([1, 2]);
     expect(() => {
       log.compactedTo(asLogIndex(2));
-    }).toThrow('only deleted records may be discarded');
+    }).toThrow('may discard only records below the log start offset');
   });
 
   it('drops a deletion that was truncated before it was committed', () => {
@@ -294,7 +294,7 @@ describe('a partition restored from a snapshot', () => {
     }).toThrow(InvariantError);
     expect(() => {
       restoredFrom(snapshot).appended(noop(2));
-    }).toThrow('an appended entry must follow the snapshot');
+    }).toThrow('an appended entry must be greater than the snapshot index');
   });
 
   it('takes a high watermark that goes back, or a state before its index, for a broken invariant', () => {
@@ -304,7 +304,7 @@ describe('a partition restored from a snapshot', () => {
     expect(() => {
       log.restored(snapshot);
     }).toThrow('the high watermark must not decrease');
-    expect(() => restoredFrom(snapshotAt(asLogIndex(10), data))).toThrow('must cover only applied entries');
+    expect(() => restoredFrom(snapshotAt(asLogIndex(10), data))).toThrow('must not exceed the applied index');
     expect(() => restoredFrom(snapshot).snapshot(asLogIndex(9))).toThrow('at the last applied index');
   });
 });

@@ -218,7 +218,7 @@ describe('recovery', () => {
 
   it('refuses a commit index ahead of the log', () => {
     expect(() => new RaftLog(new FakeDisk(), ALONE, undefined, asLogIndex(1))).toThrow(
-      /must not exceed the last index/,
+      /must not exceed the last log index/,
     );
   });
 });

@@ -66,6 +66,6 @@ describe('memberships', () => {
   });
 
   it('has none before the log', () => {
-    expect(() => known(7).at(asLogIndex(6))).toThrow(/every log index must have a membership/);
+    expect(() => known(7).at(asLogIndex(6))).toThrow(/no Raft membership configuration was found/);
   });
 });

@@ -265,7 +265,7 @@ describe('a snapshot on its way', () => {
   it('has something new', () => {
     expect(() => {
       replicating(9).toSnapshot(snapshot);
-    }).toThrow(/ahead of the match index/);
+    }).toThrow(/greater than the follower's match index/);
   });
 });
 

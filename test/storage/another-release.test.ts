@@ -24,7 +24,7 @@ async function expectRefused(disk: FaultyDisk, file: string, found: string, know
   const before = contentOf(disk);
   const error = await rejection(start(disk));
   expect(error).toMatchObject({ reason: 'DATA_DIRECTORY_UNUSABLE', metadata: { file, found, known } });
-  expect(error.message).toContain('start the release that wrote it, or a later one');
+  expect(error.message).toContain('run the release that wrote the file, or a later release');
   expect(contentOf(disk)).toEqual(before);
 }
 

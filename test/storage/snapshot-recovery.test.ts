@@ -42,7 +42,11 @@ describe('recovery of snapshots', () => {
     ['a term above', [{ type: SNAPSHOT, index: 9, term: 3, payload }], 'has a term higher than'],
     ['no index', [{ type: SNAPSHOT, index: 0, term: 1, payload }], 'both must be positive'],
     ['no membership', [{ type: SNAPSHOT, index: 4, term: 2, payload: Buffer.alloc(2) }], 'is malformed'],
-    ['a wrong membership', [{ type: SNAPSHOT, index: 4, term: 2, payload: other }], 'a different membership'],
+    [
+      'a wrong membership',
+      [{ type: SNAPSHOT, index: 4, term: 2, payload: other }],
+      'a different Raft membership',
+    ],
     [
       'a step back',
       [

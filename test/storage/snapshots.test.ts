@@ -31,10 +31,8 @@ describe('a snapshot at an entry of the log', () => {
       expect(logText(each)).toEqual(['5/2/1:e5']);
       expect(membershipsText(each)).toEqual([]);
       expect([each.termAt(asLogIndex(4)), each.termAt(asLogIndex(5))]).toEqual([2, 2]);
-      expect(() => each.termAt(asLogIndex(3))).toThrow('a term lookup must be within the log');
-      expect(() => each.entries(asLogIndex(4), asLogIndex(5), 1)).toThrow(
-        'the range to read must be within the log',
-      );
+      expect(() => each.termAt(asLogIndex(3))).toThrow('cannot look up the term');
+      expect(() => each.entries(asLogIndex(4), asLogIndex(5), 1)).toThrow('the index range is out of bounds');
     }
     expect(again.hardState.commit).toBe(4);
   });
@@ -179,14 +177,14 @@ describe('what a group must keep', () => {
     writer.install(snapshotOf(4, 2, '', 'n1', 'n2'));
     expect(() => writer.install(snapshotOf(3, 1, '', 'n1'))).toThrow('decreases from 4 to 3');
     expect(() => writer.install(snapshotOf(4, 1, '', 'n1', 'n2'))).toThrow('has a different term');
-    expect(() => writer.install(snapshotOf(5, 2, '', 'n1'))).toThrow('a different membership');
+    expect(() => writer.install(snapshotOf(5, 2, '', 'n1'))).toThrow('a different Raft membership');
     expect(() => writer.install(snapshotOf(0, 0))).toThrow('both must be positive');
   });
 
   it('a snapshot of a later term than the group, or in the place of a committed entry, is a defect', async () => {
     const late = await fiveEntries();
     expect(() => late.writer.install(snapshotOf(9, 3))).toThrow(
-      'a term must be submitted before a snapshot with that term',
+      'the term of a snapshot must not exceed the latest term',
     );
     const conflicting = await fiveEntries();
     conflicting.writer.state(2, undefined, 5);
@@ -199,7 +197,7 @@ describe('what a group must keep', () => {
     const { disk, writer } = await fiveEntries();
     writer.install(snapshotOf(9, 2, '', 'n1'));
     expect(() => writer.append(entry(11, 2))).toThrow('log entries must be contiguous');
-    expect(() => writer.append(entry(9, 2))).toThrow('the truncation index must be within the log');
+    expect(() => writer.append(entry(9, 2))).toThrow('cannot truncate the log');
     writer.state(3, 'n1', 2);
     await settle();
     expect((await recovered(disk)).hardState).toMatchObject({ term: 3, commit: 9 });
@@ -209,9 +207,9 @@ describe('what a group must keep', () => {
     const { journal, writer } = await fiveEntries();
     const snapshot = snapshotOf(5, 2, '', 'n1', 'n2');
     const write = { kind: 'snapshot', group: GROUP, snapshot } as const;
-    expect(() => journal.submit([write])).toThrow('in the order they were added to the log');
+    expect(() => journal.submit([write])).toThrow('to the journal in log order');
     writer.log.append([entry(6, 2)]);
     writer.log.install(snapshot);
-    expect(() => journal.submit([write])).toThrow('in the order they were added to the log');
+    expect(() => journal.submit([write])).toThrow('to the journal in log order');
   });
 });

@@ -61,6 +61,6 @@ export const describeLogDirs = serve(DESCRIBE_LOG_DIRS, async ({ topics: wanted 
 export const describeAcls = serve(DESCRIBE_ACLS, () => ({
   errorCode: KAFKA_ERROR.SECURITY_DISABLED,
   errorMessage:
-    'Kafka ACLs are not supported: manage permissions with `bellwether grants`, `grant` and `revoke`',
+    'Kafka ACLs are not supported: manage permissions with `bellwether grants`, `bellwether grant` and `bellwether revoke`',
   resources: [],
 }));

@@ -66,7 +66,10 @@ export function encodeAppendEntries(request: AppendEntriesRequest): Uint8Array[]
     }
     at = writeNumberField(bytes, at, APPEND_TAG.READ_ROUND, append.readRound);
   });
-  invariant(at === size, 'the encoded AppendEntries request must have the computed size', { at, size });
+  invariant(at === size, 'the encoded size of the AppendEntries request must match the computed size', {
+    at,
+    size,
+  });
   if (pieceStart < size) pieces.push(pieceStart === 0 ? bytes : bytes.subarray(pieceStart));
   return pieces;
 }

@@ -43,7 +43,10 @@ export function encodeAppendReplies(response: AppendEntriesResponse): Buffer {
     bytes[at] = REPLIES_TAG;
     at = writeReply(bytes, writeVarint(bytes, at + 1, replySize(reply)), reply);
   }
-  invariant(at === size, 'the encoded AppendEntries response must have the computed size', { at, size });
+  invariant(at === size, 'the encoded size of the AppendEntries response must match the computed size', {
+    at,
+    size,
+  });
   return bytes;
 }
 

@@ -279,5 +279,8 @@ function certificateRejected(broker: BrokerId, problem: string): BellwetherError
 }
 
 function superseded(): BellwetherError {
-  return new BellwetherError('CONNECTION_LOST', 'the peer opened a newer stream');
+  return new BellwetherError(
+    'CONNECTION_LOST',
+    'the stream was closed because the peer broker opened a newer stream',
+  );
 }

@@ -90,7 +90,7 @@ export class GrpcPeerTransport implements PeerTransport {
       known.setAddresses(addresses);
       return;
     }
-    invariant(this.#events !== undefined, 'the transport must be started');
+    invariant(this.#events !== undefined, 'the peer transport must be started before it is used');
     const link = new PeerLink(peer, addresses, this.#events, this.#security);
     this.#links.set(peer, link);
     link.start();
@@ -241,7 +241,7 @@ export class GrpcPeerTransport implements PeerTransport {
   }
 
   get #self(): BrokerId {
-    invariant(this.#events !== undefined, 'the transport must be started');
+    invariant(this.#events !== undefined, 'the peer transport must be started before it is used');
     return this.#events.identity.broker;
   }
 

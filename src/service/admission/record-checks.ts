@@ -70,7 +70,7 @@ export class RecordChecks {
 
 function validationTimeout(): BellwetherError {
   const message =
-    'the request timed out while earlier compressed batches for the partition were being validated';
+    'the request timed out while waiting for the broker to validate earlier compressed batches for the partition';
   return new BellwetherError('REQUEST_TIMEOUT', message);
 }
 

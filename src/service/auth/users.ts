@@ -95,7 +95,11 @@ export async function createToken(
   { timeoutMs }: Call,
 ): Promise<{ readonly id: string; readonly token: string }> {
   if (user === ANONYMOUS)
-    throw invalid('user', 'must not be the anonymous user, which cannot have tokens', user);
+    throw invalid(
+      'user',
+      'must not be the anonymous user, because the anonymous user cannot have tokens',
+      user,
+    );
   const token = generateToken();
   const sha256 = hashToken(token);
   const createdMs = Math.floor(broker.clock.wallMs());

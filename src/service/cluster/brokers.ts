@@ -77,7 +77,7 @@ function evacuationOf(broker: ClusterBroker, id: BrokerId): readonly Move[] {
   const { topic, partition } = plan.stranded;
   throw new BellwetherError(
     'BROKER_CHANGE_REFUSED',
-    `no other active broker is available for the replica of ${topic}/${String(partition)} on ${id}; add a broker first`,
+    `cannot move the replica of ${topic}/${String(partition)} off broker ${id} because no other active broker is available; add a broker first`,
     { metadata: { broker: id, topic, partition: String(partition) } },
   );
 }
@@ -111,7 +111,7 @@ export async function replaceBroker(
   if (broker.cluster.state.brokers.get(id)?.status === 'ACTIVE' && broker.isAlive(id)) {
     throw new BellwetherError(
       'BROKER_CHANGE_REFUSED',
-      `broker ${id} is running with the disk that would be declared lost; stop it first, or use "broker remove" to decommission it`,
+      `broker ${id} is still running, so its disk cannot be declared lost; stop the broker first, or use "broker remove" to decommission it`,
       { metadata: { broker: id, status: 'ACTIVE' } },
     );
   }

@@ -56,7 +56,7 @@ export async function commitOffsets(
     checkPartitionRef(each);
   });
   checkInt('generation', generation, 0, INT32_MAX);
-  if (claim && generation === undefined) throw invalid('claim', 'requires a generation');
+  if (claim && generation === undefined) throw invalid('claim', 'requires the generation field to be set');
   const commits = offsets.map((each) => ({
     assignment: assignmentOf(broker, each),
     commit: { group, offset: asOffset(each.offset), generation, claim },

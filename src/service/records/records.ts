@@ -269,7 +269,7 @@ export async function fetch(
 }
 
 function fetchBudgetTimeout({ id }: RecordsBroker): BellwetherError {
-  const text = `the fetch timed out waiting for memory because other fetch responses exhausted the memory budget of broker ${id}; retry the fetch`;
+  const text = `the fetch timed out waiting for memory: other fetch responses are using the entire fetch memory budget of broker ${id}; retry the fetch`;
   return new BellwetherError('REQUEST_TIMEOUT', text, { metadata: { broker: id } });
 }
 

@@ -85,7 +85,7 @@ export function decodeEndMark(path: string, file: Uint8Array, incarnation: strin
   ).filter((mark) => mark !== undefined);
   const [first, second = first] = marks;
   if (first === undefined || second === undefined)
-    throw storageCorrupt(path, 0, 'both blocks of the end mark are invalid');
+    throw storageCorrupt(path, 0, 'both copies of the journal end mark are invalid');
   return second.number > first.number ? second : first;
 }
 

@@ -134,7 +134,7 @@ export async function openJournalFile(
 
 function encodeFileHeader(header: FileHeader): Buffer {
   const block = Buffer.alloc(FILE_HEADER_BYTES);
-  invariant(header.incarnation.length === INCARNATION_BYTES, 'an incarnation must be a UUID');
+  invariant(header.incarnation.length === INCARNATION_BYTES, 'the broker incarnation ID must be a UUID');
   MAGIC.copy(block);
   block.writeUInt32LE(FORMAT_VERSION, 8);
   block.writeUIntLE(header.sequence, 12, 6);

@@ -64,7 +64,7 @@ export function unsupportedFormatError(
   return new BellwetherError(
     'DATA_DIRECTORY_UNUSABLE',
     `${path} was written by another release: ${what} has ${found}, but this release supports ${known}; ` +
-      'start the release that wrote it, or a later one',
+      'run the release that wrote the file, or a later release',
     { metadata: { file: path, found: `${what}: ${found}`, known } },
   );
 }

@@ -134,7 +134,7 @@ async function recoverLastFile(
     throw storageCorrupt(
       file.path,
       scan.end,
-      `the frame is invalid, but a later write batch exists at byte ${laterBatchAt}`,
+      `the frame is invalid and is not a torn write, because a later write batch exists at byte ${laterBatchAt}`,
     );
   }
   const finishRecovery = async (): Promise<JournalEnd> => {

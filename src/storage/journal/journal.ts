@@ -214,7 +214,7 @@ export class Journal {
 
   /** Creates an empty log for a Raft group that is not yet in the journal. Does not write to disk. */
   createGroupLog(group: RaftGroupId): GroupLog {
-    invariant(!this.#groups.has(group), 'a Raft group must have only one log', { group });
+    invariant(!this.#groups.has(group), 'a log already exists for this Raft group', { group });
     const log = new GroupLog(group, this.#context);
     this.#groups.set(group, new SubmittedGroup(log, INITIAL_HARD_STATE));
     return log;
@@ -306,7 +306,7 @@ export class Journal {
 
   #plan(write: JournalWrite): CostedWrite {
     const group = this.#groups.get(write.group);
-    invariant(group !== undefined, 'a Raft group must have a log before writes are submitted', {
+    invariant(group !== undefined, 'no log exists for this Raft group', {
       group: write.group,
     });
     if (write.kind === 'hardState') return group.planHardState(write.state);

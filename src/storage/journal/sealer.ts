@@ -353,7 +353,10 @@ export class Sealer {
     this.#releaseThrottle();
     const { fileSystem } = this.#options;
     const copier = this.#copier;
-    invariant(this.#lastSeal !== undefined, 'a journal file must be copied before a checkpoint is written');
+    invariant(
+      this.#lastSeal !== undefined,
+      'cannot write a checkpoint: no journal file has been copied to segments yet',
+    );
     await this.#syncSegments();
     for (const group of copier.groups.values()) {
       group.machine = this.#events.machineState(group.group) ?? group.machine;

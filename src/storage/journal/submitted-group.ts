@@ -66,11 +66,15 @@ export class SubmittedGroup {
       const contiguous = index === this.#lastIndex + 1 || (bytes === 0 && index <= this.#lastIndex);
       invariant(contiguous, 'submitted entries must be contiguous', { group, index, last: this.#lastIndex });
       invariant(index > this.#state.commit, 'a committed entry must not be overwritten', { group, index });
-      invariant(term <= this.#state.term, 'a term must be submitted before any entry with that term', {
-        group,
-        index,
-        term,
-      });
+      invariant(
+        term <= this.#state.term,
+        'the term of a log entry must not exceed the latest term submitted to the journal',
+        {
+          group,
+          index,
+          term,
+        },
+      );
       this.#lastIndex = index;
       bytes += frameBytes(payload.length);
     }
@@ -85,11 +89,15 @@ export class SubmittedGroup {
     const { group } = this.log;
     const { index, term } = snapshot;
     const replacesLog = this.log.takeUnsubmittedSnapshot(snapshot);
-    invariant(term <= this.#state.term, 'a term must be submitted before a snapshot with that term', {
-      group,
-      index,
-      term,
-    });
+    invariant(
+      term <= this.#state.term,
+      'the term of a snapshot must not exceed the latest term submitted to the journal',
+      {
+        group,
+        index,
+        term,
+      },
+    );
     if (replacesLog) {
       invariant(index > this.#state.commit, 'a committed entry must not be overwritten', { group, index });
       this.#lastIndex = index;

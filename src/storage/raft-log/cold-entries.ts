@@ -135,7 +135,7 @@ function fill(found: (Entry | undefined)[], run: ColdRun, entries: readonly Entr
 
 function complete(found: readonly (Entry | undefined)[]): Entry[] {
   return found.map((entry) => {
-    invariant(entry !== undefined, 'every entry must be cached or read from disk');
+    invariant(entry !== undefined, 'a requested log entry was neither found in the cache nor read from disk');
     return entry;
   });
 }

@@ -55,7 +55,10 @@ function coldRunFrom(
   from: number,
 ): ColdRun {
   const first = slots[from];
-  invariant(first?.file !== undefined, 'an evicted entry must have a journal position');
+  invariant(
+    first?.file !== undefined,
+    'an entry that was evicted from the cache must have a position in a journal file',
+  );
   const { file, position } = first;
   let end = position + frameBytes(first.payloadBytes);
   let to = from + 1;

@@ -129,7 +129,7 @@ export class GroupLog {
    */
   termAt(index: LogIndex): Term {
     const term = index > this.lastIndex ? undefined : this.#terms.at(index);
-    invariant(term !== undefined, 'the index of a term lookup must be within the log', {
+    invariant(term !== undefined, 'cannot look up the term: the log index is out of range', {
       index,
       first: this.firstIndex,
       last: this.lastIndex,
@@ -180,7 +180,7 @@ export class GroupLog {
     const active = this.#memberships.findLast((logged) => logged.index <= index)?.membership;
     const known = active ?? this.#snapshot?.membership;
     if (known === undefined || sameMembers(known, membership)) return undefined;
-    return `the snapshot at index ${index} has a different membership than the log`;
+    return `the snapshot at index ${index} has a different Raft membership than the log has at that index`;
   }
 
   /**
@@ -225,7 +225,7 @@ export class GroupLog {
     const { segments } = this.#context;
     invariant(
       this.#stored !== undefined && segments !== undefined,
-      'a segment rewrite requires existing segments',
+      'cannot rewrite segments: the log has no segment files',
     );
     return new SegmentRewrite(segments, this.#stored, old);
   }
@@ -269,7 +269,7 @@ export class GroupLog {
     const installed = this.#unsubmitted.shift();
     invariant(
       installed !== undefined && !(installed instanceof EntrySlot) && installed.snapshot === snapshot,
-      'entries and snapshots must be submitted in the order they were added to the log',
+      'entries and snapshots must be submitted to the journal in log order',
       { group: this.group, index: snapshot.index },
     );
     return installed.replacedLog;
@@ -321,7 +321,7 @@ export class GroupLog {
   /** Makes `snapshot` the start of the log. Returns whether the whole log was replaced. */
   #applySnapshot(snapshot: Snapshot): boolean {
     const conflict = this.snapshotConflict(snapshot);
-    invariant(conflict === undefined, 'an installed snapshot must be consistent with the log', {
+    invariant(conflict === undefined, 'cannot install the snapshot: it conflicts with the log', {
       group: this.group,
       objection: conflict,
     });
@@ -361,7 +361,7 @@ export class GroupLog {
   }
 
   #truncateFrom(index: LogIndex): void {
-    invariant(index >= this.firstIndex, 'the truncation index must be within the log', {
+    invariant(index >= this.firstIndex, 'cannot truncate the log: the index is below the first log index', {
       group: this.group,
       index,
     });

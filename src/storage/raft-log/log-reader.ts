@@ -206,7 +206,12 @@ export class LogReader {
   #checkRange(from: LogIndex, to: LogIndex): void {
     const { group, firstIndex, lastIndex } = this.#log;
     const isInside = from >= firstIndex && from <= to && to <= lastIndex + 1;
-    invariant(isInside, 'the range to read must be within the log', { group, from, to, last: lastIndex });
+    invariant(isInside, 'cannot read log entries: the index range is out of bounds', {
+      group,
+      from,
+      to,
+      last: lastIndex,
+    });
   }
 
   /**
@@ -221,7 +226,7 @@ export class LogReader {
     const { stored, storedLastIndex } = this.#log;
     invariant(
       stored !== undefined && this.#access !== undefined,
-      'reading stored entries requires segment access',
+      'cannot read log entries from disk: no segment storage is available',
     );
     return { access: this.#access, stored, end: asLogIndex(Math.min(to, storedLastIndex + 1)) };
   }

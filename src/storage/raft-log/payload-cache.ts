@@ -41,7 +41,7 @@ export class PayloadCache {
   add(slot: EntrySlot): void {
     invariant(
       !slot.cached && slot.live && slot.file !== undefined,
-      'an entry added to the cache must be in the log, written to the journal and not already cached',
+      'cannot cache the entry: it is already cached, was removed from the log, or has not been written to the journal',
     );
     slot.cached = true;
     slot.older = this.#newest;

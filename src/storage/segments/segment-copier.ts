@@ -363,7 +363,9 @@ export class SegmentCopier {
     segment.bytes += bytes;
     segment.indexBytes += indexEntries.reduce((sum, indexEntry) => sum + indexEntry.length, 0);
     const hasIndexEntry = segment.indexBytes > 0 || segment.bytes === 0;
-    invariant(hasIndexEntry, 'a segment index must include the first entry', { path: directory });
+    invariant(hasIndexEntry, 'the index file of a segment must include the first log entry of the segment', {
+      path: directory,
+    });
   }
 
   /** Returns whether the file system supports hard-linking a journal file into the segments directory. */

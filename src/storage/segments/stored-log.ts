@@ -178,7 +178,10 @@ export class StoredLog {
     cache: SegmentIndexCache,
   ): SegmentRead<EntryRange> {
     const segment = this.segmentFor(from);
-    invariant(segment !== undefined, 'the entry to read must be in a segment', { group: this.group, from });
+    invariant(segment !== undefined, 'no segment contains the requested log entry', {
+      group: this.group,
+      from,
+    });
     const end = asLogIndex(Math.min(to, segment.last + 1));
     const isCleaned = segment.cleaned !== undefined;
     if (isCleaned && segment.bytes === 0) return { entries: [], next: end };

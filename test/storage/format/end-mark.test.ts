@@ -171,7 +171,7 @@ describe('the mark', () => {
       expect(await lastIndex(disk)).toBe(60);
       disk.flipBit(MARK, 20);
       disk.flipBit(MARK, 4096 + 20);
-      await expectRefused(disk, MARK, 'both blocks of the end mark are invalid');
+      await expectRefused(disk, MARK, 'both copies of the journal end mark are invalid');
     }
   });
 
@@ -184,7 +184,7 @@ describe('the mark', () => {
     });
     await journal.close();
     disk.overwrite(MARK, other.bytes(endMarkPath('other/journal')).slice());
-    await expectRefused(disk, MARK, 'both blocks of the end mark are invalid');
+    await expectRefused(disk, MARK, 'both copies of the journal end mark are invalid');
   });
 
   it('waits for room, and the journal does not wait for it', async () => {

@@ -186,7 +186,7 @@ describe('rules of submission', () => {
     const { journal } = await freshJournal();
     const writer = new GroupWriter(journal, 1);
     expect(() => writer.append(entry(1, 1))).toThrow(
-      'a term must be submitted before any entry with that term',
+      'the term of a log entry must not exceed the latest term',
     );
     writer.state(5);
     expect(() => writer.state(4)).toThrow('the term must not decrease');
@@ -310,7 +310,7 @@ describe('files', () => {
       writer.append(entry(1, 1));
     }
     dropped.drop();
-    expect(() => dropped.state(2)).toThrow('a Raft group must have a log before');
+    expect(() => dropped.state(2)).toThrow('no log exists for this Raft group');
     await settle();
     disk.crash(() => false);
     const { groups } = await openJournal(disk);

@@ -84,13 +84,9 @@ describe('reading', () => {
 
   it('outside the log is a defect', async () => {
     const { log } = await writtenLog(0, ['a']);
-    expect(() => log.entries(asLogIndex(0), asLogIndex(1), 1)).toThrow(
-      'the range to read must be within the log',
-    );
-    expect(() => log.entries(asLogIndex(1), asLogIndex(3), 1)).toThrow(
-      'the range to read must be within the log',
-    );
-    expect(() => log.termAt(asLogIndex(2))).toThrow('a term lookup must be within the log');
+    expect(() => log.entries(asLogIndex(0), asLogIndex(1), 1)).toThrow('the index range is out of bounds');
+    expect(() => log.entries(asLogIndex(1), asLogIndex(3), 1)).toThrow('the index range is out of bounds');
+    expect(() => log.termAt(asLogIndex(2))).toThrow('cannot look up the term');
     expect(log.termAt(asLogIndex(0))).toBe(0);
   });
 });

@@ -70,7 +70,7 @@ describe('the payload cache', () => {
   it('never takes an entry that cannot be read back', () => {
     expect(() => {
       new PayloadCache(10).add(EntrySlot.held(entry(1, 1)));
-    }).toThrow('an entry added to the cache must be in the log');
+    }).toThrow('cannot cache the entry');
   });
 });
 
