@@ -49,7 +49,7 @@ afterEach(() => {
   server = undefined;
 });
 
-describe('flow-control window', () => {
+describe('receive window', () => {
   it('is 4 MiB for a stream and for a connection', async () => {
     server = new Server();
     expect(openStreamWindows(server, RECEIVE_WINDOW_BYTES)).toBeUndefined();
