@@ -316,7 +316,7 @@ describe('a broken invariant', () => {
     const message = append({ from: 'n2', to: 'n1', term: next, prev: [lastIndex, term], entries });
     expect(() => handler.appendsReceived('n2', [{ group, message }], [])).not.toThrow();
     expect(fatal.map(({ reason }) => reason)).toEqual(['INTERNAL']);
-    expect(fatal[0]?.message).toMatch(/gap|follow/);
+    expect(fatal[0]?.message).toMatch(/must be contiguous|follow/);
     expect(await cluster.elected('orders', 0, ['n1'])).not.toBe('n1');
   });
 });

@@ -277,7 +277,7 @@ describe('watch', () => {
     ]);
     expect(exitCode).toBe(EXIT_CODE.failed);
     expect(stderr).toContain('HISTORY_TRIMMED');
-    expect(stderr).toContain('Restart the watch after the sequence number in this error');
+    expect(stderr).toContain('Restart the watch after the sequence number in the error metadata');
   });
 
   it.each([

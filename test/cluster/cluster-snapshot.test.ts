@@ -184,6 +184,6 @@ describe('a cluster log with snapshots', () => {
     log.compactedTo(asLogIndex(4));
     expect(() => {
       log.appended(entryOf(4, { kind: 'deleteTopic', topic: 'a' }));
-    }).toThrow('must follow the snapshot index');
+    }).toThrow('must be greater than the snapshot index');
   });
 });

@@ -40,7 +40,7 @@ it('nothing is lost, and the broker comes back as one that lost its disk', async
   cluster.launch('n2');
   cluster.launch('n3');
   await until('n3 says what it found', () =>
-    Promise.resolve(cluster.stderr('n3').includes('may have lost votes or acknowledged entries')),
+    Promise.resolve(cluster.stderr('n3').includes('may have lost Raft votes or acknowledged log entries')),
   );
   cluster.launch('n1');
   await until('n3 has another disk', async () => {

@@ -45,11 +45,14 @@ it('a broker is added and used, another is removed, and its process ends', async
 it('refusals say who, why and what next', async () => {
   await underLoad(1, async ({ run }) => {
     const refusals: readonly (readonly [string, string])[] = [
-      ['broker replace n3', 'broker n3 is running with the disk that would be declared lost; stop it first'],
+      [
+        'broker replace n3',
+        'broker n3 is still running, so its disk cannot be declared lost; stop the broker first',
+      ],
       ['broker replace n9', 'broker n9 is not a member of the cluster'],
       [
         'broker remove n1',
-        'no other active broker is available for the replica of t/0 on n1; add a broker first',
+        'cannot move the replica of t/0 off broker n1 because no other active broker is available; add a broker first',
       ],
       ['broker add n1=127.0.0.1:1', 'broker n1 is already in the cluster, with status ACTIVE'],
       ['topic reassign t 0 --replicas n1,n9', 'broker n9 is not in the cluster'],

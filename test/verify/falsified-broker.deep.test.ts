@@ -145,7 +145,7 @@ describe('bellwether verify', () => {
     const { exitCode, verdict, stderr } = await verdictOn(falsehood);
     expect([exitCode, verdict.ok]).toEqual([EXIT_CODE.failed, false]);
     expect(verdict.anomaly_counts[kind]).toBeGreaterThan(0);
-    expect(stderr).toMatch(/^bellwether: \d+ anomalies/);
+    expect(stderr).toMatch(/^bellwether: found \d+ anomalies/);
   });
 
   it.each([

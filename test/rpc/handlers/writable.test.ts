@@ -145,7 +145,7 @@ describe('bellwether health', () => {
     await at('n3').close();
     const ill = await run(['health', '--bootstrap', bootstrap]);
     expect(ill.exitCode).toBe(EXIT_CODE.failed);
-    expect(ill.stderr).toBe('bellwether: 2 of 3 brokers not serving: n2, n3\n');
+    expect(ill.stderr).toBe('bellwether: 2 of 3 brokers are not serving: n2, n3\n');
     expect(ill.stdout.split('\n').map((line) => line.split('\t').slice(2, 4))).toEqual([
       ['true', ''],
       ['false', 'DRAINING'],
