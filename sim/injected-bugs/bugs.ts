@@ -309,7 +309,7 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
     inGroups: true,
     defect: 'the coordinator tracks generations only in memory',
     newRaft: newCountsInMemory,
-    foundBy: ['I24'],
+    foundBy: ['I24', 'I25'],
     seedsMax: 40,
   },
   {

@@ -37,7 +37,7 @@ async function replicaCounts({ client }: Stage): Promise<Readonly<Record<string,
 /** Moves it and waits until the command says that it is done. */
 async function move({ run }: Stage, ids: readonly string[]): Promise<void> {
   const { code, stdout, stderr } = await run('topic', 'reassign', TOPIC, '0', '--replicas', ids.join());
-  expect(stderr.trimEnd().split('\n').at(-1)).toBe(`t/0 is on ${ids.join()}`);
+  expect(stderr.trimEnd().split('\n').at(-1)).toBe(`t/0 has replicas ${ids.join()}`);
   expect([stdout, code]).toEqual([`t\t0\t${ids.join()}\tfalse\n`, 0]);
 }
 
@@ -67,7 +67,7 @@ it('goes to three other brokers, back half-way, and back with its leader killed 
     await begin(stage, OLD);
     await writesGoOn();
     const cancelled = await run('topic', 'reassign', TOPIC, '0', '--cancel');
-    expect(cancelled.stderr.trimEnd().split('\n').at(-1)).toBe('t/0 is on n4,n5,n6');
+    expect(cancelled.stderr.trimEnd().split('\n').at(-1)).toBe('t/0 has replicas n4,n5,n6');
     expect([cancelled.stdout, cancelled.code]).toEqual(['t\t0\tn4,n5,n6\tfalse\n', 0]);
     await livesOn(stage, NEW, ['n3']);
     await votersAre(client, REF, NEW);
