@@ -4,8 +4,9 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { isReason } from '../src/errors/bellwether-error.js';
-import { ERROR_TABLE, type ErrorRow, GRPC_CODE } from '../src/errors/error-table.js';
+import { ERROR_TABLE, GRPC_CODE } from '../src/errors/error-table.js';
 import { findNodes, readFolder, readTextFile, type TextFile } from './tidy/source.js';
+import type { ErrorRow } from '../src/errors/error-row.js';
 
 const errorsPage = readFileSync('docs/ERRORS.md', 'utf8');
 

@@ -1,6 +1,6 @@
 /** Entry point of `bellwether/client`. */
 export { BellwetherError, isReason } from '../errors/bellwether-error.js';
-export type { Outcome, RetryClass } from '../errors/error-table.js';
+export type { Outcome, RetryClass } from '../errors/error-row.js';
 export type { LeaderHint, Reason } from '../errors/bellwether-error.js';
 export { partitionForKey } from '../records/murmur2.js';
 export { connect } from './connect.js';

@@ -4,7 +4,8 @@
  * The error reasons are listed in error-table.ts. wire/status.ts encodes an error as a google.rpc.Status, and
  * bridge/maelstrom-errors.ts maps it to a Maelstrom error code.
  */
-import { ERROR_TABLE, type ErrorRow, type Outcome } from './error-table.js';
+import { ERROR_TABLE } from './error-table.js';
+import type { ErrorRow, Outcome } from './error-row.js';
 
 /** Machine-readable error identifier, such as `NOT_LEADER`. Match on the reason instead of the message. */
 export type Reason = keyof typeof ERROR_TABLE;

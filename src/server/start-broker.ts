@@ -208,11 +208,9 @@ function assemble(
   const { config, log, onFatal } = options;
   const { peers, clients, outside, tls, metrics, onInternalError, advertised: address } = bound;
   const transport = new GrpcPeerTransport({ tls, onWarning: (text) => log('warn', text) });
-  // `start` populates this map, because ephemeral ports are known only after all brokers have bound their
-  // listeners.
+  // `start` populates this map, because ephemeral ports are known only after binding.
   const peerAddresses = new Map<string, string>();
-  // Disconnect from peers when the broker stops or fails, so that peers detect the failure even if the process
-  // keeps running.
+  // Peers must detect a stopped or failed broker even if its process keeps running.
   const disconnectPeers = (): void => {
     transport.close();
     peerService.close();

@@ -113,9 +113,7 @@ function testCluster(cluster: EmbeddedCluster): TestCluster {
     if (known === undefined) throw invalidBroker(`broker ${broker} does not exist`);
     if (running.includes(broker)) throw invalidBroker(`broker ${broker} is already running`);
     if (links.isCut(broker))
-      throw invalidBroker(
-        `cannot restart broker ${broker} during a simulated network partition: call heal() first`,
-      );
+      throw invalidBroker(`broker ${broker} is partitioned: call heal() before restarting it`);
     await known.restart();
     const ids = cluster.brokers.map(({ id }) => id);
     running.splice(0, running.length, ...ids.filter((id) => id === broker || running.includes(id)));

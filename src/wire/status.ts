@@ -5,7 +5,6 @@
 import { Metadata } from '@grpc/grpc-js';
 import type { Status } from '../../gen/google/rpc/status.js';
 import { BellwetherError, isReason } from '../errors/bellwether-error.js';
-import type { Outcome } from '../errors/error-table.js';
 import { classifyStatus } from './status-classification.js';
 import {
   decodeStatusDetails,
@@ -14,6 +13,7 @@ import {
   type StatusDetails,
   statusOf,
 } from './status-details.js';
+import type { Outcome } from '../errors/error-row.js';
 
 /** The status of a failed call, as sent by a grpc-js server. */
 export interface WireError {

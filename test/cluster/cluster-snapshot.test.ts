@@ -174,7 +174,7 @@ describe('a cluster log with snapshots', () => {
     expect(() => log.snapshot(asLogIndex(3))).toThrow('must be taken at the applied index');
     expect(() => {
       log.restored(snapshotAt(5, data));
-    }).toThrow('must cover its index');
+    }).toThrow('is less than the snapshot index');
     expect(() => {
       log.restored(snapshotAt(3, data));
     }).toThrow('must not decrease');
