@@ -6,7 +6,7 @@ import type {
   PartitionRef,
   ProduceResult,
 } from '../../src/client/types/types.js';
-import type { Outcome } from '../../src/errors/error-table.js';
+import type { Outcome } from '../../src/errors/error-row.js';
 
 /** Maximum time to wait for a response. It is longer than the broker's own request timeout. */
 const REQUEST_TIMEOUT_MS = 20_000;
