@@ -16,7 +16,7 @@ import type { ReplicaView } from './replica-view.js';
 import { disksThatCount } from './synced-disks.js';
 import { assertInvariant } from './violation.js';
 import { HEARTBEAT_INTERVAL_MS } from '../../src/broker/peers/liveness.js';
-import { DISK_STALL_MS } from '../../src/broker/health/disk-monitor.js';
+import { FAILURE_TIMEOUTS_DEFAULT } from '../../src/broker/base/broker-options.js';
 
 /** Interval between periodic checks, in simulated time. */
 export const CHECK_INTERVAL_MS = 50;
@@ -25,12 +25,12 @@ export const CHECK_INTERVAL_MS = 50;
  */
 const TRANSFER_MS_MAX = DEFAULT_RAFT_TUNING.transferCatchUpMs + LIMITS.maxBlockMsDefault;
 /** Maximum time to lead without a quorum (L5): twice the time needed to detect the loss and step down. */
-const NO_QUORUM_MS_MAX = 2 * (LIMITS.heartbeatTimeoutMsMax + DEFAULT_RAFT_TUNING.checkQuorumMs);
+const NO_QUORUM_MS_MAX = 2 * (FAILURE_TIMEOUTS_DEFAULT.heartbeatMsMax + DEFAULT_RAFT_TUNING.checkQuorumMs);
 /**
  * Maximum time to lead with a stalled disk (L5): the stall timeout, plus one heartbeat interval to detect the stall
  * and one to step down.
  */
-const STALLED_MS_MAX = DISK_STALL_MS + 2 * HEARTBEAT_INTERVAL_MS;
+const STALLED_MS_MAX = FAILURE_TIMEOUTS_DEFAULT.diskMsMax + 2 * HEARTBEAT_INTERVAL_MS;
 /** Tolerance factor for all time limits, which allows for the check interval and for slow clocks. */
 const SLACK = 1.3;
 

@@ -166,30 +166,37 @@ export class SimTransport implements PeerTransport, Endpoint {
   ): void {
     this.recordSent(to, appends);
     const from = this.process.id;
-    this.#dials.get(to)?.data.stream?.send(this, (far) => far.appendsReceived(from, appends, announcements));
+    this.#dials.get(to)?.data.stream?.send(this, (far) => {
+      far.dataReceived(from);
+      far.appendsReceived(from, appends, announcements);
+    });
   }
 
   sendAppendReplies(to: BrokerId, replies: readonly InGroup<ReplicationReply>[]): void {
     this.recordSent(to, replies);
-    this.#accepted
-      .get(`data ${to}`)
-      ?.send(this, (far) => far.appendRepliesReceived(this.process.id, replies));
+    this.#accepted.get(`data ${to}`)?.send(this, (far) => {
+      far.dataReceived(this.process.id);
+      far.appendRepliesReceived(this.process.id, replies);
+    });
   }
 
   sendHeartbeat(to: BrokerId, sequence: number): void {
     const stream = this.#dials.get(to)?.heartbeat.stream;
     stream?.send(this, (far) => {
+      far.dataReceived(this.process.id);
+      const { load } = far;
       const confirmed = far.isConnectedTo(this.process.id) ? sequence : 0;
-      stream.send(stream.listener, (events) => events.heartbeatConfirmed(to, confirmed));
+      stream.send(stream.listener, (events) => events.heartbeatConfirmed(to, confirmed, load));
     });
   }
 
   async requestVotes(
     to: BrokerId,
     requests: readonly InGroup<VoteRequest>[],
+    timeoutMs: number = 2 * LIMITS.voteWaitMs,
   ): Promise<readonly InGroup<VoteReply>[]> {
     this.recordSent(to, requests);
-    return this.#call(to, 2 * LIMITS.voteWaitMs, async (events, far) => {
+    return this.#call(to, timeoutMs, async (events, far) => {
       const replies = await events.votesRequested(this.process.id, requests);
       far.recordSent(this.process.id, replies);
       return replies;

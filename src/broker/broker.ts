@@ -14,11 +14,10 @@ import { Announcer } from './leadership/announcer.js';
 import { Balancer } from './leadership/balancer.js';
 import type { BrokerOptions, BrokerDependencies, Decompress } from './base/broker-options.js';
 import { CLUSTER_GROUP, CLUSTER_SUBJECT, type ClusterEvents, ClusterHost } from './metadata/cluster-host.js';
-import { type DiskMonitor, createDiskMonitor } from './health/disk-monitor.js';
+import type { DiskMonitor } from './health/disk-monitor.js';
 import { Drain } from './leadership/drain.js';
 import { PeerCalls } from './peers/peer-calls.js';
 import { Failover } from './leadership/failover.js';
-import { FeatureLevels } from './metadata/feature-levels.js';
 import { RaftGroupFactory, type GroupSpec } from './multiraft/raft-group-factory.js';
 import { RaftGroupEvents } from './raft-group-events.js';
 import type { RaftGroup } from './multiraft/raft-group.js';
@@ -26,7 +25,6 @@ import { LeaderTable } from './base/leader-table.js';
 import { LIMITS } from './base/limits.js';
 import { BrokerMetrics } from '../metrics/broker-metrics.js';
 import { MetadataFollower } from './metadata-follower.js';
-import { Liveness } from './peers/liveness.js';
 import { Outbox } from './multiraft/outbox.js';
 import { ParkedMessages } from './multiraft/parked-messages.js';
 import type { PartitionHost } from './partition/partition-host.js';
@@ -47,11 +45,18 @@ import {
 } from './base/errors.js';
 import { BrokerListeners } from './listeners.js';
 import { Scheduler } from './multiraft/scheduler.js';
-import { Scrub } from './maintenance/scrub.js';
 import { submitCommand } from './metadata/submit.js';
 import { VoteExchange } from './multiraft/vote-exchange.js';
 import { Workload } from './base/workload.js';
 import { RaftDispatcher } from './raft-dispatcher.js';
+import type { Liveness } from './peers/liveness.js';
+import type { ClusterConditions } from './health/cluster-conditions.js';
+import { ReplicationFlow } from './multiraft/replication-flow.js';
+import { MemoryPool } from '../base/memory-pool.js';
+import { TaskScheduler } from '../base/task-scheduler.js';
+import { createMonitors, type Monitors } from './monitors.js';
+import { type FeatureLevels, featureLevelsOf } from './metadata/feature-levels.js';
+import { type Scrub, scrubOf } from './maintenance/scrub.js';
 
 export class Broker {
   readonly id: BrokerId;
@@ -62,6 +67,10 @@ export class Broker {
   readonly table: LeaderTable;
   readonly disk: DiskMonitor;
   readonly liveness: Liveness;
+  readonly conditions: ClusterConditions;
+  readonly replication: ReplicationFlow;
+  readonly memory: MemoryPool;
+  readonly tasks: TaskScheduler;
   readonly peers: Peers;
   readonly failover: Failover;
   readonly balancer: Balancer;
@@ -98,31 +107,36 @@ export class Broker {
     this.log = parts.log;
     this.metrics = parts.metrics ?? new BrokerMetrics();
     this.decompress = parts.decompress ?? (() => Promise.resolve(undefined));
-    this.#factory = new RaftGroupFactory(options.id, parts, options.tuning, () => !this.drain.hasBegun);
+    this.memory = parts.memory ?? new MemoryPool();
+    this.tasks = parts.tasks ?? new TaskScheduler(parts.clock);
     this.#onFatal = parts.onFatal;
     this.votes = new VoteExchange(parts.clock);
     this.#workload = new Workload(parts.clock);
-    const oldestWriteMs = (): number => this.#scheduler.oldestWriteMs;
-    this.disk = createDiskMonitor(options, parts, oldestWriteMs, (ms) => this.#groupEvents.diskStalled(ms));
-    this.liveness = this.#newLiveness();
+    ({ conditions: this.conditions, disk: this.disk, liveness: this.liveness } = this.#newMonitors(parts));
+    this.replication = this.#newReplicationFlow();
+    const [mayLead, flowOf] = [
+      () => !this.drain.hasBegun,
+      (id: RaftGroupId) => this.replication.controlFor(id),
+    ];
+    this.#factory = new RaftGroupFactory(options.id, parts, this.conditions.tuning, mayLead, flowOf);
     this.table = new LeaderTable(parts.clock, this.isAlive.bind(this), (id) =>
       this.#groupEvents.deliverPending(id),
     );
     this.#outbox = this.#newOutbox();
     const repairs = this.#newRepairs();
     this.#scheduler = new Scheduler(parts.clock, parts.journal, this.#outbox, {
-      groupAdvanced: (raftGroup) => this.#listeners.groupAdvanced(raftGroup),
+      groupAdvanced: (group) => this.#listeners.groupAdvanced(group),
       isHeavy: () => this.#workload.isHeavy,
       featureLevel: () => this.cluster.state.featureLevel,
-      repairSegment: (raftGroup, damage) => repairs.repairSegment(raftGroup, damage),
+      repairSegment: (group, damage) => repairs.repairSegment(group, damage),
       failed: (error) => this.#failedBy(error),
     });
     this.#dispatcher = new RaftDispatcher(this, this.#scheduler, (act) => this.#guarded(act));
-    this.#scrub = this.#newScrub(repairs);
+    this.#scrub = scrubOf(this, repairs, this.#commonContext.groups, (error) => this.#failedBy(error));
     this.leadership = leadershipOf(this);
     this.#announcer = new Announcer(this.id, parts.clock, {
       announce: (announcement) => this.#announce(announcement),
-      began: (raftGroup) => this.leadership.began(raftGroup),
+      began: (group) => this.leadership.began(group),
     });
     this.balancer = new Balancer(this, options.leaderBalance);
     this.readiness = new Readiness(this, parts.onServing);
@@ -131,12 +145,12 @@ export class Broker {
     this.failover = new Failover({
       ...this.#commonContext,
       transport: this.transport,
-      recorded: (raftGroup, term) => this.cluster.state.leadership.find(raftGroup, term),
+      recorded: (group, term) => this.cluster.state.leadership.find(group, term),
       isAlive: (id) => this.isAlive(id),
     });
     this.#follower = this.#newFollower(parts);
     this.cluster = new ClusterHost(parts.clock, this.#listeners, parts.snapshotSpacing);
-    this.features = this.#newFeatureLevels(parts.raiseFormat);
+    this.features = featureLevelsOf(this, parts.raiseFormat);
     this.peers = peersOf({
       options,
       clock: this.clock,
@@ -157,6 +171,7 @@ export class Broker {
   #registerListeners(): void {
     this.#listeners.onRaftGroups(
       this.#groupEvents,
+      this.replication,
       this.leadership.timeline,
       this.#announcer,
       this.balancer,
@@ -170,6 +185,7 @@ export class Broker {
       this.balancer,
       this.#follower,
       this.#scrub,
+      this.replication,
       this.liveness,
       this.disk.space,
       this.#scheduler,
@@ -186,32 +202,50 @@ export class Broker {
     return {
       self: this.id,
       clock: this.clock,
+      tasks: this.tasks,
       table: this.table,
       groups: (): Iterable<RaftGroup> => this.#scheduler.groups.values(),
       groupOf: (id: RaftGroupId): RaftGroup | undefined => this.raftGroup(id),
     };
   }
 
-  #newLiveness(): Liveness {
-    return new Liveness(this.clock, this.#workload, this.metrics, {
+  #newMonitors(parts: BrokerDependencies): Monitors {
+    return createMonitors(this.options, parts, {
+      workload: this.#workload,
+      metrics: this.metrics,
+      memory: this.memory,
+      tasks: this.tasks,
+      scheduler: () => this.#scheduler,
+      groupEvents: () => this.#groupEvents,
       beat: (lagMs) => {
         this.readiness.beat(lagMs);
         this.features.update();
       },
-      sendHeartbeat: (peer, sequence) => this.transport.sendHeartbeat(peer, sequence),
-      isIdle: () => this.#scheduler.isIdle,
-      linkUp: (peer) => this.#groupEvents.linkUp(peer),
-      linkDown: (peer, cause) => this.#groupEvents.linkDown(peer, cause),
-      linkReconnected: (peer) => this.#groupEvents.linkReconnected(peer),
+    });
+  }
+
+  #newReplicationFlow(): ReplicationFlow {
+    return new ReplicationFlow({
+      clock: this.clock,
+      tasks: this.tasks,
+      budget: this.memory.budgets.replication,
+      catchUpBytesPerSecond: this.options.catchUpBytesPerSecond ?? 0,
+      groupOf: (id) => this.#scheduler.groups.get(id),
+      isUrgent: (id, peer) =>
+        id === CLUSTER_GROUP || this.table.leaderOf(id)?.inSyncReplicas.includes(peer) === true,
+      baseLatencyMs: (peer) => this.conditions.baseLatencyMs(peer),
+      failed: (error) => this.#failedBy(error),
     });
   }
 
   #newOutbox(): Outbox {
     const calls = new PeerCalls({
+      timeline: () => this.leadership.timeline,
+      voteWaitMs: () => this.conditions.voteWaitMs,
       transport: this.transport,
-      step: (raftGroup, message) => this.step(raftGroup, message),
-      unanswered: (raftGroup, request) =>
-        this.#dispatcher.withRaft(raftGroup, (raft, nowMs) => raft.voteRequestFailed(nowMs, request)),
+      step: (group, message) => this.step(group, message),
+      unanswered: (group, request) =>
+        this.#dispatcher.withRaft(group, (raft, nowMs) => raft.voteRequestFailed(nowMs, request)),
       declined: (by) => this.balancer.declined(by),
       groupOf: (id) => this.raftGroup(id),
       log: this.log,
@@ -233,16 +267,6 @@ export class Broker {
     });
   }
 
-  #newScrub(repairs: Repairs): Scrub {
-    const { clock, log } = this;
-    const replicas = (): Iterable<Replica> =>
-      [...this.#scheduler.groups.values()].map((raftGroup) =>
-        replicaOf(raftGroup.id, raftGroup, this.cluster.state),
-      );
-    const failed = (error: unknown): void => this.#failedBy(error);
-    return new Scrub({ clock, repairs, replicas, log, failed }, this.options.scrubIntervalMs);
-  }
-
   #newGroupEvents(): RaftGroupEvents {
     return new RaftGroupEvents({
       clock: this.clock,
@@ -262,7 +286,7 @@ export class Broker {
   #newDrain(): Drain {
     return new Drain({
       ...this.#commonContext,
-      expedite: (raftGroup) => this.expedite(raftGroup),
+      expedite: (group) => this.expedite(group),
       begun: () => {
         this.balancer.stop();
         this.readiness.draining();
@@ -282,25 +306,12 @@ export class Broker {
       incarnation: this.options.incarnation,
       retentionCheckMs: this.options.retentionCheckMs,
       state: () => this.cluster.state,
-      notLeaderError: (raftGroup, subject) => this.notLeaderError(raftGroup, subject),
+      notLeaderError: (group, subject) => this.notLeaderError(group, subject),
       createGroup: (id, spec, machine) => this.#createGroup(id, { ...spec, machine, persistCommit: false }),
-      dropGroup: (raftGroup) => this.#dropGroup(raftGroup),
+      dropGroup: (group) => this.#dropGroup(group),
       workload: this.#workload,
       guarded: (act) => this.#guarded(act),
       submit: (command) => submitCommand(this, command, LIMITS.defaultTimeoutMs),
-    });
-  }
-
-  #newFeatureLevels(raiseFormat: BrokerDependencies['raiseFormat']): FeatureLevels {
-    return new FeatureLevels(this.options, {
-      self: this.id,
-      clock: this.clock,
-      state: () => this.cluster.state,
-      members: () => this.cluster.members ?? [],
-      isAlive: (id) => this.isAlive(id),
-      isController: () => this.cluster.group.raft.leadsWithCommit,
-      submit: (command) => submitCommand(this, command, LIMITS.defaultTimeoutMs),
-      raiseFormat,
     });
   }
 
@@ -373,8 +384,8 @@ export class Broker {
   }
 
   /** Delivers a message to its Raft group. Messages for unknown groups are dropped. */
-  step(raftGroup: RaftGroupId, message: Message): void {
-    this.#dispatcher.step(raftGroup, message);
+  step(group: RaftGroupId, message: Message): void {
+    this.#dispatcher.step(group, message);
   }
 
   /** Handles an announcement that broker `from` has become the leader of a Raft group or has stepped down. */
@@ -406,17 +417,17 @@ export class Broker {
   }
 
   /** Returns this broker's replica of a partition, or undefined if this broker does not host the partition. */
-  replica(raftGroup: RaftGroupId): PartitionHost | undefined {
-    return this.#follower.partitions.get(raftGroup);
+  replica(group: RaftGroupId): PartitionHost | undefined {
+    return this.#follower.partitions.get(group);
   }
 
   /**
    * Bypasses throttling for a partition that a client has requested. Creates the replica and delivers its pending
    * link events immediately.
    */
-  expedite(raftGroup: RaftGroupId): void {
-    this.partitions.expedite(raftGroup);
-    this.#groupEvents.deliverPending(raftGroup);
+  expedite(group: RaftGroupId): void {
+    this.partitions.expedite(group);
+    this.#groupEvents.deliverPending(group);
   }
 
   /** The partition replicas that this broker hosts. */
@@ -430,9 +441,9 @@ export class Broker {
    * - NO_LEADER if no other leader is known.
    * - UNKNOWN_TOPIC_OR_PARTITION if the partition was deleted.
    */
-  notLeaderError(raftGroup: RaftGroupId, subject: ErrorSubject): BellwetherError {
-    const leader = this.table.leaderOf(raftGroup);
-    if (this.cluster.state.isDeleted(raftGroup)) return unknownPartition(subject);
+  notLeaderError(group: RaftGroupId, subject: ErrorSubject): BellwetherError {
+    const leader = this.table.leaderOf(group);
+    if (this.cluster.state.isDeleted(group)) return unknownPartition(subject);
     if (leader === undefined || leader.leader === this.id) return noLeader(subject);
     return notLeader(this.id, subject, leader, this.cluster.state.brokers.get(leader.leader)?.address);
   }
@@ -462,10 +473,10 @@ export class Broker {
     return host;
   }
 
-  #dropGroup(raftGroup: RaftGroupId): void {
-    this.#listeners.groupDropped(raftGroup);
-    const onDisk = this.#factory.forget(raftGroup);
-    if (onDisk || this.raftGroup(raftGroup) !== undefined) this.#scheduler.remove(raftGroup);
+  #dropGroup(group: RaftGroupId): void {
+    this.#listeners.groupDropped(group);
+    const onDisk = this.#factory.forget(group);
+    if (onDisk || this.raftGroup(group) !== undefined) this.#scheduler.remove(group);
   }
 
   #metadataGroupAdvanced(): void {

@@ -18,15 +18,16 @@ import type { Broker } from './broker.js';
 import { cleanerProgressOf } from './maintenance/cleaned-replicas.js';
 import { CLUSTER_GROUP, type EncodedCommand, requiresPropagation } from './metadata/cluster-host.js';
 import { requiresDiskSpace } from './leadership/disk-full-transfers.js';
-import { LIMITS } from './base/limits.js';
+import { LIMITS, streamGraceMs } from './base/limits.js';
 import type { PartitionHost } from './partition/partition-host.js';
 import { shuttingDown } from './base/errors.js';
 import type {
+  BrokerLoad,
+  CleanerProgress,
   InGroup,
   LeaderAnnouncement,
   PeerEvents,
   PeerIdentity,
-  CleanerProgress,
   SubmitRequest,
   SubmitResult,
   TransferRequest,
@@ -68,7 +69,8 @@ export class PeerHandler implements PeerEvents {
   }
 
   isConnectedTo(peer: BrokerId): boolean {
-    return !this.#broker.disk.isSlow && this.#broker.liveness.isConnectedTo(peer);
+    const { disk, conditions, liveness } = this.#broker;
+    return !disk.isSlow && !conditions.isStallingAlone && liveness.isConnectedTo(peer);
   }
 
   dataStreamOpened(peer: BrokerId): void {
@@ -89,11 +91,23 @@ export class PeerHandler implements PeerEvents {
   }
 
   heartbeatStreamReconnecting(peer: BrokerId): void {
-    this.#broker.liveness.heartbeatStreamReconnecting(peer);
+    this.#broker.liveness.heartbeatStreamReconnecting(peer, streamGraceMs(this.roundTripMs(peer)));
   }
 
-  heartbeatConfirmed(peer: BrokerId, sequence: number): void {
-    this.#broker.liveness.confirmed(peer, sequence);
+  heartbeatConfirmed(peer: BrokerId, sequence: number, load?: BrokerLoad): void {
+    this.#broker.liveness.confirmed(peer, sequence, load);
+  }
+
+  dataReceived(peer: BrokerId): void {
+    this.#broker.liveness.received(peer);
+  }
+
+  get load(): BrokerLoad {
+    return this.#broker.conditions.load;
+  }
+
+  roundTripMs(peer: BrokerId): number {
+    return this.#broker.conditions.roundTripMs(peer);
   }
 
   /**
@@ -184,9 +198,15 @@ export class PeerHandler implements PeerEvents {
     // not created yet could block the metadata group's election, which their creation may depend on.
     const here = requests.filter(({ group }) => this.#isHosted(group));
     const coming = requests.filter(({ group }) => !this.#isHosted(group) && !this.#wasCreated(group));
-    const responses = this.#broker.votes.collect(here.length > 0 ? here : coming);
+    const {
+      votes,
+      conditions,
+      leadership: { timeline },
+    } = this.#broker;
+    const replies = votes.collect(here.length > 0 ? here : coming, conditions.voteWaitMs);
+    for (const { group, cause } of requests) timeline.causeReported(group, cause);
     for (const { group, message } of [...here, ...coming]) this.#stepOrPark(group, message);
-    return responses;
+    return replies.then((all) => all.map((reply) => timeline.withCause(reply)));
   }
 
   campaignsOrdered(_from: BrokerId, orders: readonly InGroup<TimeoutNow>[]): void {

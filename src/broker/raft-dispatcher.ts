@@ -20,6 +20,7 @@ import type { FeatureLevels } from './metadata/feature-levels.js';
 import type { RaftGroup } from './multiraft/raft-group.js';
 import type { Scheduler } from './multiraft/scheduler.js';
 import type { PartitionHost } from './partition/partition-host.js';
+import type { ReplicationFlow } from './multiraft/replication-flow.js';
 
 interface DispatchingBroker {
   readonly id: BrokerId;
@@ -31,6 +32,7 @@ interface DispatchingBroker {
   readonly balancer: Balancer;
   readonly leadership: Leadership;
   readonly readiness: Readiness;
+  readonly replication: ReplicationFlow;
   raftGroup(id: RaftGroupId): RaftGroup | undefined;
   replica(id: RaftGroupId): PartitionHost | undefined;
 }
@@ -97,6 +99,7 @@ export class RaftDispatcher {
     if (host === undefined) return;
     const { topic, partition } = broker.cluster.state.assignment(id) ?? CLUSTER_SUBJECT;
     this.#scheduler.detach(host);
+    broker.replication.forget(id);
     (broker.replica(id) ?? host).dropped();
     const text = `in ${topic}/${String(partition)}, ${found}`;
     broker.readiness.replicaWentOffline(reason, text);

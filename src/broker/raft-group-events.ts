@@ -100,6 +100,7 @@ export class RaftGroupEvents {
    * Handles a stream that reconnected while the link stayed up. Messages sent on the old stream may have been lost.
    */
   linkReconnected(peer: BrokerId): void {
+    this.#context.leadership.timeline.linkReconnected(peer);
     const { outbox, announcer, log } = this.#context;
     log('reconnected to a peer', { peer });
     outbox.announce(peer, announcer.announcements);

@@ -1,7 +1,7 @@
 /** Configuration of one Raft replica. The random number generator is injected so that runs are deterministic. */
 
 import { invariant } from '../base/invariant.js';
-import type { BrokerId, LogIndex } from './types.js';
+import type { BrokerId, Entry, LogIndex } from './types.js';
 
 export interface RaftTuning {
   /**
@@ -43,7 +43,7 @@ export interface RaftTuning {
    * detection has already applied its own timeout.
    */
   readonly checkQuorumMs: number;
-  /** Retransmission timeout for an unacknowledged append request on a live link. */
+  /** Time without a response from a connected follower after which the leader checks whether a message was lost. */
   readonly retransmitMs: number;
   /**
    * Maximum time that the leader waits to piggyback a new commit index on an append request. After this time, the
@@ -105,6 +105,24 @@ export const DEFAULT_RAFT_TUNING: RaftTuning = {
   transferCatchUpMs: 2_000,
 };
 
+/** Permission to send one append request or snapshot chunk. */
+export interface SendPermit {
+  /** Maximum payload bytes. One larger entry is still sent. */
+  readonly bytesMax: number;
+  /** The entries to send, if they were read from disk. An empty list means that they are temporarily unreadable. */
+  readonly entries?: readonly Entry[] | undefined;
+}
+
+/** Limits the data that all Raft groups of a broker send to a peer. Messages without a payload are not limited. */
+export interface FlowControl {
+  /**
+   * Asks to send entries starting at `from`, or a snapshot chunk if `from` is undefined. Returns undefined if the
+   * leader must wait. The broker requests another `Ready` when the leader may try again.
+   */
+  permit(peer: BrokerId, from: LogIndex | undefined): SendPermit | undefined;
+  sent(peer: BrokerId, bytes: number): void;
+}
+
 export interface RaftConfig {
   readonly id: BrokerId;
   /**
@@ -135,6 +153,8 @@ export interface RaftConfig {
    * shutting down. If omitted, the replica may always lead.
    */
   readonly mayLead?: () => boolean;
+  /** If omitted, only the group's own limits apply. */
+  readonly flow?: FlowControl | undefined;
   /** Returns a uniformly distributed random number in [0, 1). */
   readonly random: () => number;
 }

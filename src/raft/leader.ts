@@ -16,9 +16,19 @@ import {
   votersOf,
 } from './state.js';
 import { advanceTransfer, expireTransfer } from './transfer.js';
-import { asLogIndex, type BrokerId, ENTRY_KIND, type EntryKind, type LogIndex, type Term } from './types.js';
+import {
+  asLogIndex,
+  type BrokerId,
+  type Entry,
+  ENTRY_KIND,
+  type EntryKind,
+  type LogIndex,
+  type Term,
+} from './types.js';
+import type { SendPermit } from './config.js';
 
 const EMPTY = new Uint8Array(0);
+const UNLIMITED: SendPermit = { bytesMax: Infinity };
 const NOTHING = asLogIndex(0);
 
 /** Reason for rejecting a proposal. No entry was appended. */
@@ -177,15 +187,15 @@ export function fillAppends(state: RaftState, nowMs: number): void {
   let doesCommitWait = false;
   for (const [peer, progress] of leadership.progress) {
     if (!state.alive.has(peer)) continue;
-    while (progress.isOpen(tuning) && needsAppend(state, leadership, progress, isCommitDue)) {
-      // The previous entry was compacted, so `prevLogTerm` is unavailable and the follower needs a snapshot.
-      const gone = progress.next <= log.baseIndex;
-      if (gone || progress.state === 'snapshot') sendChunk(state, nowMs, peer, progress);
-      else sendAppend(state, leadership, nowMs, peer, progress);
+    if (progress.isCheckDue) sendCheck(state, leadership, nowMs, peer, progress);
+    let isPermitted = true;
+    while (isPermitted && progress.isOpen(tuning) && needsAppend(state, leadership, progress, isCommitDue)) {
+      isPermitted = sendNext(state, leadership, nowMs, peer, progress);
     }
     // A follower at its in-flight limit needs no commit index timer, because the follower's next response triggers
     // another send.
-    if (progress.commitSent < log.commitIndex && progress.isOpen(tuning)) doesCommitWait = true;
+    if (isPermitted && progress.commitSent < log.commitIndex && progress.isOpen(tuning))
+      doesCommitWait = true;
   }
   leadership.commitDueMs = doesCommitWait ? Math.min(leadership.commitDueMs, nowMs + piggybackMs) : Infinity;
 }
@@ -196,11 +206,11 @@ export function resetProgress({ leadership, log }: RaftState, follower: BrokerId
   leadership.progress.set(follower, new Progress(asLogIndex(log.lastIndex + 1)));
 }
 
-/** Moves a connected follower back to the `probe` state if it has not responded within `retransmitMs` (B35). */
+/** Handles each connected follower that has not responded within `retransmitMs` (B35). */
 export function retransmit(state: RaftState, nowMs: number): void {
   for (const [peer, progress] of state.leadership?.progress ?? []) {
     const dueMs = retransmitDueMs(state, peer, progress);
-    if (dueMs <= nowMs) progress.toProbe();
+    if (dueMs <= nowMs) progress.timedOut(nowMs);
   }
 }
 
@@ -243,12 +253,64 @@ function needsAppend(
   return progress.readRoundSent < openRound(leadership);
 }
 
+/** Sends the follower's next append request or snapshot chunk. Returns false if flow control makes the leader wait. */
+function sendNext(
+  state: RaftState,
+  leadership: Leadership,
+  nowMs: number,
+  peer: BrokerId,
+  progress: Progress,
+): boolean {
+  const { log, config } = state;
+  // The previous entry was compacted, so `prevLogTerm` is unavailable and the follower needs a snapshot.
+  const needsSnapshot = progress.next <= log.baseIndex || progress.state === 'snapshot';
+  // A probe for committed entries carries none of them, because the follower may reject it.
+  const isEmptyProbe =
+    progress.state === 'probe' && progress.next <= log.commitIndex && config.flow !== undefined;
+  if (!needsSnapshot && (progress.next > log.lastIndex || isEmptyProbe)) {
+    sendAppend(state, leadership, nowMs, peer, progress, []);
+    return true;
+  }
+  const permit =
+    config.flow === undefined
+      ? UNLIMITED
+      : config.flow.permit(peer, needsSnapshot ? undefined : progress.next);
+  if (permit === undefined) return false;
+  const inflightBefore = progress.inflightBytes;
+  if (needsSnapshot) sendChunk(state, nowMs, peer, progress);
+  else {
+    const entries =
+      permit.entries ?? log.entries(progress.next, Math.min(permit.bytesMax, config.tuning.appendBytesMax));
+    if (entries.length === 0) progress.stalled(nowMs);
+    else sendAppend(state, leadership, nowMs, peer, progress, entries);
+  }
+  config.flow?.sent(peer, Math.max(0, progress.inflightBytes - inflightBefore));
+  return true;
+}
+
+/**
+ * Sends an empty append request after the entries in flight. The follower accepts the request if those entries were only
+ * queued, and rejects it if they were lost. Entries are therefore retransmitted only after a loss.
+ */
+function sendCheck(
+  state: RaftState,
+  leadership: Leadership,
+  nowMs: number,
+  peer: BrokerId,
+  progress: Progress,
+): void {
+  progress.isCheckDue = false;
+  if (progress.next <= state.log.baseIndex) progress.toProbe();
+  else sendAppend(state, leadership, nowMs, peer, progress, []);
+}
+
 function sendAppend(
   state: RaftState,
   { reads }: Leadership,
   nowMs: number,
   peer: BrokerId,
   progress: Progress,
+  entries: readonly Entry[],
 ): void {
   const prevLogIndex = asLogIndex(progress.next - 1);
   const prevLogTerm = state.log.termAt(prevLogIndex);
@@ -259,12 +321,6 @@ function sendAppend(
       prevLogIndex,
     },
   );
-  const isBehind = progress.next <= state.log.lastIndex;
-  const entries = isBehind ? state.log.entries(progress.next, state.config.tuning.appendBytesMax) : [];
-  if (isBehind && entries.length === 0) {
-    progress.stalled(nowMs);
-    return;
-  }
   const leaderCommit = state.log.commitIndex;
   state.messages.push({
     kind: 'append',

@@ -65,6 +65,10 @@ export class Progress {
   waitingSinceMs: number | undefined;
   #inflight: Inflight[] = [];
   #inflightBytes = 0;
+  /** Payload bytes of the probe or snapshot chunk in flight. */
+  #probeBytes = 0;
+  /** Whether the follower has been silent with entries in flight, so that the leader must check for a loss. */
+  isCheckDue = false;
 
   /** @param state Pass `replicate` if the follower's log is known to be empty. */
   constructor(next: LogIndex, state: 'probe' | 'replicate' = 'probe') {
@@ -86,6 +90,7 @@ export class Progress {
     this.commitSent = commit;
     if (this.state === 'probe') {
       this.probing = true;
+      this.#probeBytes += bytes;
       return;
     }
     invariant(last >= this.next - 1, 'log entries must be sent to a follower in index order', {
@@ -96,6 +101,21 @@ export class Progress {
     this.#inflight.push({ last, bytes });
     this.#inflightBytes += bytes;
     this.next = asLogIndex(last + 1);
+  }
+
+  /** Payload bytes that have been sent and not yet acknowledged. */
+  get inflightBytes(): number {
+    return this.#inflightBytes + this.#probeBytes;
+  }
+
+  /** Handles a follower that has not responded in time. Entries in flight may only be queued, so they are not resent. */
+  timedOut(nowMs: number): void {
+    if (this.state === 'snapshot' || this.inflightBytes === 0) {
+      this.toProbe();
+      return;
+    }
+    this.isCheckDue = true;
+    this.waitingSinceMs = nowMs;
   }
 
   /** Pauses replication until the next retransmission, because the next entry is temporarily unreadable. */
@@ -185,7 +205,8 @@ export class Progress {
   }
 
   /** Records that a snapshot chunk was sent. */
-  sentChunk(nowMs: number): void {
+  sentChunk(nowMs: number, bytes = 0): void {
+    this.#probeBytes = bytes;
     this.waitingSinceMs ??= nowMs;
     this.probing = true;
   }
@@ -194,6 +215,9 @@ export class Progress {
   receivedBytes(nowMs: number, { snapshotIndex, checksum, receivedBytes }: SnapshotReply): void {
     const { sending } = this;
     if (sending?.snapshot.index !== snapshotIndex || sending.checksum !== checksum) return;
+    // A second response for the same position would send the chunk in flight again.
+    if (this.#probeBytes > 0 && receivedBytes > 0 && receivedBytes === sending.nextByte) return;
+    this.#probeBytes = 0;
     sending.nextByte = Math.min(receivedBytes, sending.snapshot.data.length);
     this.probing = false;
     this.waitingSinceMs = nowMs;
@@ -214,6 +238,7 @@ export class Progress {
   #toReplicate(): void {
     this.state = 'replicate';
     this.sending = undefined;
+    this.#probeBytes = 0;
     this.probing = false;
     this.next = asLogIndex(this.match + 1);
   }
@@ -232,5 +257,7 @@ export class Progress {
     this.waitingSinceMs = undefined;
     this.#inflight = [];
     this.#inflightBytes = 0;
+    this.#probeBytes = 0;
+    this.isCheckDue = false;
   }
 }

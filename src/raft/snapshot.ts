@@ -31,6 +31,7 @@ export function sendChunk(state: RaftState, nowMs: number, peer: BrokerId, progr
   invariant(sending !== undefined, 'cannot send a snapshot chunk: no snapshot transfer is in progress');
   const { snapshot, checksum, nextByte } = sending;
   const endByte = (nextByte ?? 0) + state.config.tuning.snapshotChunkBytes;
+  const chunk = nextByte === undefined ? EMPTY : snapshot.data.subarray(nextByte, endByte);
   state.messages.push({
     kind: 'installSnapshot',
     from: state.config.id,
@@ -42,9 +43,9 @@ export function sendChunk(state: RaftState, nowMs: number, peer: BrokerId, progr
     membership: snapshot.membership,
     totalBytes: snapshot.data.length,
     offset: nextByte ?? 0,
-    chunk: nextByte === undefined ? EMPTY : snapshot.data.subarray(nextByte, endByte),
+    chunk,
   });
-  progress.sentChunk(nowMs);
+  progress.sentChunk(nowMs, chunk.length);
 }
 
 /** Handles a follower's response to a snapshot chunk. */

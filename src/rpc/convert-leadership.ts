@@ -45,6 +45,12 @@ function causeFromWire<C extends LeadershipCause>(causes: readonly C[], wire: Wi
   return cause;
 }
 
+/** Converts the optional cause in a vote. A cause from a newer release is ignored, because it must not fail the vote. */
+export function voteCauseFromWire(wire: WireCause | undefined): { cause?: LeadershipCause } {
+  const cause = LEADERSHIP_CAUSES.find((each) => WireCause[each] === wire);
+  return cause === undefined ? {} : { cause };
+}
+
 export function transferCauseFromWire(wire: WireCause): TransferCause {
   return causeFromWire(TRANSFER_CAUSES, wire);
 }

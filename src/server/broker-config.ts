@@ -15,6 +15,8 @@ import {
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { FEATURE_LEVEL, FEATURE_LEVEL_FIRST } from '../base/feature-level.js';
 import { BROKERS_MAX, COOL_DOWN_MS_MAX, PARTITIONS_MAX } from '../base/limits.js';
+import { FAILURE_TIMEOUTS_DEFAULT, type FailureTimeouts } from '../broker/base/broker-options.js';
+import { MEMORY_POOL_BYTES_DEFAULT, MEMORY_POOL_BYTES_MIN } from '../base/memory-pool.js';
 
 /** The startup configuration of one broker. */
 export interface BrokerConfig {
@@ -91,6 +93,12 @@ export interface BrokerConfig {
    * 256 MiB.
    */
   readonly diskReserveBytes?: number | undefined;
+  /** Bounds of the adaptive failure detection timeouts. */
+  readonly failureTimeouts?: FailureTimeouts | undefined;
+  /** Maximum rate at which the broker sends data to out-of-sync followers. Zero means unlimited. */
+  readonly catchUpBytesPerSecond?: number | undefined;
+  /** Size of the memory pool for data in flight. */
+  readonly memoryPoolBytes?: number | undefined;
   /** Highest feature level that this broker reports as supported. Defaults to the highest level of this release. */
   readonly featureLevel?: number | undefined;
   /**
@@ -227,6 +235,15 @@ const retentionCheck = text
 
 const diskReserve = text.regex(/^\d{1,15}$/, 'must be a non-negative integer').transform(Number);
 
+const integer = (min: number, max: number) =>
+  text
+    .regex(/^\d{1,15}$/, 'must be a non-negative integer')
+    .transform(Number)
+    .refine((value) => value >= min && value <= max, `must be from ${String(min)} to ${String(max)}`);
+
+/** The lower limit allows for one missed heartbeat. */
+const failureTimeout = integer(100, 600_000);
+
 const partitions = text
   .regex(/^\d{1,5}$/, 'must be a positive integer')
   .transform(Number)
@@ -241,12 +258,17 @@ const featureLevel = text
   );
 
 const featureLevelDelay = text
-  .regex(/^\d{1,9}$/, 'must be a non-negative integer')
+  .regex(/^\d{1,10}$/, 'must be a non-negative integer')
   .transform(Number)
   .refine(
     (ms) => ms <= FEATURE_LEVEL_DELAY_MS_MAX,
     `must be at most ${String(FEATURE_LEVEL_DELAY_MS_MAX)} (four weeks)`,
   );
+
+const TIMEOUT_BOUNDS = [
+  ['heartbeatTimeoutMinMs', 'heartbeatTimeoutMaxMs'],
+  ['diskTimeoutMinMs', 'diskTimeoutMaxMs'],
+] as const;
 
 const brokerSchema = z
   .object({
@@ -277,6 +299,12 @@ const brokerSchema = z
     leaderBalanceCoolDownMs: coolDown.default(COOL_DOWN_MS_DEFAULT),
     retentionCheckMs: retentionCheck.optional(),
     diskReserveBytes: diskReserve.optional(),
+    heartbeatTimeoutMinMs: failureTimeout.default(FAILURE_TIMEOUTS_DEFAULT.heartbeatMsMin),
+    heartbeatTimeoutMaxMs: failureTimeout.default(FAILURE_TIMEOUTS_DEFAULT.heartbeatMsMax),
+    diskTimeoutMinMs: failureTimeout.default(FAILURE_TIMEOUTS_DEFAULT.diskMsMin),
+    diskTimeoutMaxMs: failureTimeout.default(FAILURE_TIMEOUTS_DEFAULT.diskMsMax),
+    catchUpBytesPerSecond: integer(0, 2 ** 40).default(0),
+    memoryPoolBytes: integer(MEMORY_POOL_BYTES_MIN, 2 ** 40).default(MEMORY_POOL_BYTES_DEFAULT),
     featureLevel: featureLevel.optional(),
     featureLevelDelayMs: featureLevelDelay.optional(),
   })
@@ -286,6 +314,11 @@ const brokerSchema = z
     for (const [advertise, listen] of ADVERTISED) {
       if (config[advertise] === undefined || config[listen] !== undefined) continue;
       context.addIssue({ code: 'custom', path: [advertise], message: `requires ${flagOf(listen)}` });
+    }
+    for (const [min, max] of TIMEOUT_BOUNDS) {
+      if (config[min] <= config[max]) continue;
+      const message = `must not exceed ${flagOf(max)}, which is ${String(config[max])}`;
+      context.addIssue({ code: 'custom', path: [min], message });
     }
     if (config.allowPlaintext && config.tlsDir === undefined) {
       context.addIssue({ code: 'custom', path: ['allowPlaintext'], message: 'requires --tls-dir' });
@@ -361,7 +394,16 @@ export function brokerConfigOf(settings: BrokerSettings): BrokerConfig {
     leaderBalanceCoolDownMs: coolDownMs,
     advertise,
     requireTls: _,
+    heartbeatTimeoutMinMs: heartbeatMsMin,
+    heartbeatTimeoutMaxMs: heartbeatMsMax,
+    diskTimeoutMinMs: diskMsMin,
+    diskTimeoutMaxMs: diskMsMax,
     ...config
   } = settings;
-  return Object.freeze({ ...config, advertise, leaderBalance: { on: leaderBalance === 'on', coolDownMs } });
+  return Object.freeze({
+    ...config,
+    advertise,
+    failureTimeouts: { heartbeatMsMin, heartbeatMsMax, diskMsMin, diskMsMax },
+    leaderBalance: { on: leaderBalance === 'on', coolDownMs },
+  });
 }

@@ -9,6 +9,9 @@ import { UNREADY_REASONS } from '../broker/health/readiness.js';
 import type { Registry, Sample } from '../metrics/registry.js';
 import type { Journal } from '../storage/journal/journal.js';
 import type { ClientStreams } from '../service/admission/client-streams.js';
+import type { MemoryBudget } from '../base/memory-pool.js';
+import { PRIORITIES } from '../base/task-scheduler.js';
+import { DEGRADATIONS } from '../broker/health/cluster-conditions.js';
 
 export interface GaugeParts {
   readonly broker: Broker;
@@ -29,6 +32,7 @@ export function addBrokerGauges(parts: GaugeParts): void {
   for (const [name, help, read] of gauges) registry.collect('gauge', name, help, read);
   addStates(registry, parts);
   addPeers(registry, parts);
+  addLoad(registry, parts);
   addTopics(registry, parts);
 }
 
@@ -180,7 +184,47 @@ function addPeers(registry: Registry, { broker, queuedBytes }: GaugeParts): void
   add('peer_up', '1 if this broker and the peer broker can reach each other, otherwise 0.', (peer) =>
     Number(broker.isAlive(peer)),
   );
-  add('peer_queued_bytes', 'Bytes in the send queue for each peer broker.', queuedBytes);
+  add('peer_queued_bytes', 'Bytes queued for sending to the peer.', queuedBytes);
+  add('peer_in_flight_bytes', 'Bytes of entries that the peer has not acknowledged yet.', (peer) =>
+    broker.replication.inFlightBytes(peer),
+  );
+  add(
+    'peer_heartbeat_timeout_seconds',
+    'Current heartbeat timeout for the peer.',
+    (peer) => broker.liveness.timeoutMs(peer) / 1_000,
+  );
+}
+
+function addLoad(registry: Registry, { broker: { memory, conditions, tasks } }: GaugeParts): void {
+  const budgets = (read: (budget: MemoryBudget) => number) => (): Sample[] =>
+    Object.entries(memory.budgets).map(([budget, each]) => ({ labels: { budget }, value: read(each) }));
+  registry.collectSeries(
+    'gauge',
+    'memory_used_bytes',
+    'Bytes in use in each budget of the memory pool.',
+    budgets(({ usedBytes }) => usedBytes),
+  );
+  registry.collectSeries(
+    'gauge',
+    'memory_limit_bytes',
+    'Size of each budget of the memory pool.',
+    budgets(({ limitBytes }) => limitBytes),
+  );
+  registry.collectSeries(
+    'gauge',
+    'queued_tasks',
+    'Number of tasks that are waiting for the event loop, by priority.',
+    () => PRIORITIES.map((priority) => ({ labels: { priority }, value: tasks.queued(priority) })),
+  );
+  registry.collectSeries(
+    'gauge',
+    'degraded',
+    '1 if the labeled condition is slowing writes down, otherwise 0.',
+    () => {
+      const { degradations } = conditions;
+      return DEGRADATIONS.map((reason) => ({ labels: { reason }, value: Number(degradations.has(reason)) }));
+    },
+  );
 }
 
 function addTopics(registry: Registry, { census }: GaugeParts): void {

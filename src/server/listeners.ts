@@ -34,6 +34,8 @@ import { HttpServer } from '../http/http-server.js';
 import { STARTING_ROUTES } from '../http/routes.js';
 import type { Service } from '../service/service.js';
 import { serverOptions } from '../wire/channel-options.js';
+import type { MemoryPool } from '../base/memory-pool.js';
+import type { TaskScheduler } from '../base/task-scheduler.js';
 
 /** Matches the IPv4 and IPv6 wildcard addresses, which bind to all network interfaces. */
 const WILDCARD = /^(0\.0\.0\.0|\[[0:]+\])$/;
@@ -53,6 +55,8 @@ export type Closers = (() => Promise<void>)[];
 /** Options common to all listeners. */
 export interface ListenerOptions {
   readonly closers: Closers;
+  readonly memory: MemoryPool;
+  readonly tasks: TaskScheduler;
   /** TLS configuration. If undefined, the listener uses plaintext. */
   readonly tls: Tls | undefined;
   readonly onWarning: (text: string) => void;

@@ -6,7 +6,7 @@
  */
 
 import { Broker } from '../broker/broker.js';
-import type { BrokerOptions } from '../broker/base/broker-options.js';
+import type { BrokerDependencies, BrokerOptions } from '../broker/base/broker-options.js';
 import { systemClock } from '../broker/base/clock.js';
 import { brokerFailed, shuttingDown } from '../broker/base/errors.js';
 import type { ExternalAddresses } from '../broker/base/peer-port.js';
@@ -46,6 +46,8 @@ import { securityWarnings } from './security-warnings.js';
 import { openStorage, type Storage, type StorageOptions } from './storage.js';
 import { ClientState } from '../service/admission/client-state.js';
 import { DRAIN_MS_MAX } from '../broker/leadership/drain.js';
+import { MemoryPool } from '../base/memory-pool.js';
+import { TaskScheduler } from '../base/task-scheduler.js';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
@@ -125,7 +127,8 @@ export async function bindBroker(options: StartOptions): Promise<BoundBroker> {
     const onWarning = (text: string): void => {
       log('warn', text);
     };
-    const listening = { closers, tls, onWarning, onInternalError };
+    const shared = { memory: new MemoryPool(config.memoryPoolBytes), tasks: new TaskScheduler(systemClock) };
+    const listening = { closers, tls, onWarning, onInternalError, ...shared };
     const http =
       config.httpListen === undefined ? undefined : await openHttpListener(config.httpListen, listening);
     const storage = await openStorage(options, closers, metrics);
@@ -142,7 +145,7 @@ export async function bindBroker(options: StartOptions): Promise<BoundBroker> {
     const { broker, clientState, start } = assemble(
       options,
       storage,
-      { peers, clients, advertised, kafka, outside, http, metrics, onInternalError, tls },
+      { peers, clients, advertised, kafka, outside, http, metrics, onInternalError, tls, ...shared },
       close,
     );
     await outside.open(broker, clientState, config, listening);
@@ -192,6 +195,8 @@ interface BoundListeners {
   readonly tls: Tls | undefined;
   readonly http: HttpListener | undefined;
   readonly metrics: BrokerMetrics;
+  readonly memory: MemoryPool;
+  readonly tasks: TaskScheduler;
   readonly onInternalError: (error: unknown) => void;
 }
 
@@ -206,7 +211,7 @@ function assemble(
   close: () => Promise<void>,
 ): Pick<BoundBroker, 'start'> & { readonly broker: Broker; readonly clientState: ClientState } {
   const { config, log, onFatal } = options;
-  const { peers, clients, outside, tls, metrics, onInternalError, advertised: address } = bound;
+  const { peers, clients, outside, tls, onInternalError, advertised: address } = bound;
   const transport = new GrpcPeerTransport({ tls, onWarning: (text) => log('warn', text) });
   // `start` populates this map, because ephemeral ports are known only after binding.
   const peerAddresses = new Map<string, string>();
@@ -222,9 +227,7 @@ function assemble(
     recovered: storage.recovered,
     raiseFormat: (level) => storage.data.raiseFormat(level),
     transport,
-    decompress,
-    compress,
-    metrics,
+    ...sharedDependencies(bound),
     log: (message, facts, level = 'debug') => log(level, message, facts),
     onServing: (serving) => {
       health.setServing(serving);
@@ -315,6 +318,14 @@ function hostsOf(peerAddresses: ReadonlyMap<string, string>, { cluster }: Broker
   return new Set(known.map((at) => socketAddress(at).host));
 }
 
+function sharedDependencies({
+  metrics,
+  memory,
+  tasks,
+}: BoundListeners): Pick<BrokerDependencies, 'metrics' | 'memory' | 'tasks' | 'decompress' | 'compress'> {
+  return { metrics, memory, tasks, decompress, compress };
+}
+
 function brokerOptions(
   config: StartOptions['config'],
   { data }: Storage,
@@ -338,6 +349,8 @@ function brokerOptions(
     leaderBalance: config.leaderBalance,
     retentionCheckMs: config.retentionCheckMs,
     diskReserveBytes: config.diskReserveBytes,
+    failureTimeouts: config.failureTimeouts,
+    catchUpBytesPerSecond: config.catchUpBytesPerSecond,
     featureLevel: config.featureLevel,
     featureLevelDelayMs: config.featureLevelDelayMs,
     version: packageVersion(),

@@ -36,6 +36,28 @@ describe('the settings of a broker', () => {
     expect(Object.isFrozen(config)).toBe(true);
   });
 
+  it('bound the failure timeouts, the catch-up rate and the memory pool', () => {
+    const given = { heartbeatTimeoutMinMs: '400', diskTimeoutMaxMs: '900', catchUpBytesPerSecond: '1000' };
+    expect(parse({ ...GOOD, ...given })).toMatchObject({
+      failureTimeouts: { heartbeatMsMin: 400, heartbeatMsMax: 5_000, diskMsMin: 500, diskMsMax: 900 },
+      catchUpBytesPerSecond: 1_000,
+      memoryPoolBytes: 2 ** 30,
+    });
+    expect(refusal({ heartbeatTimeoutMinMs: '6000' }).message).toBe(
+      '--heartbeat-timeout-min-ms: must not exceed --heartbeat-timeout-max-ms, which is 5000',
+    );
+    expect(refusal({ diskTimeoutMaxMs: '1s' }).message).toMatch(
+      /^--disk-timeout-max-ms: must be a non-negative integer/,
+    );
+    expect(refusal({ memoryPoolBytes: '1000' }).message).toMatch(
+      /^--memory-pool-bytes: must be from 268435456/,
+    );
+  });
+
+  it('accept a feature level delay of four weeks', () => {
+    expect(parse({ ...GOOD, featureLevelDelayMs: '2419200000' }).featureLevelDelayMs).toBe(2_419_200_000);
+  });
+
   it('may insist on TLS, but for what only this machine reaches', () => {
     expect(parse({ ...GOOD, requireTls: true }).tlsDir).toBeUndefined();
     const open = { listen: '0.0.0.0:7001', requireTls: true };

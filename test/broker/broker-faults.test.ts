@@ -1,18 +1,17 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { CLUSTER_GROUP } from '../../src/broker/metadata/cluster-host.js';
-import { LIMITS } from '../../src/broker/base/limits.js';
 import { DEFAULT_RAFT_TUNING } from '../../src/raft/config.js';
 import { asRaftGroupId, asTerm, type BrokerId } from '../../src/raft/types.js';
 import { append, entry, voteRequest } from '../raft/make.js';
 import { MiniCluster } from './mini-cluster.js';
 import { rejection, Watched } from './outcomes.js';
 import { ask } from '../service/tester.js';
-import { HEARTBEAT_INTERVAL_MS } from '../../src/broker/peers/liveness.js';
-import { HEARTBEAT_TIMEOUT_MS_MIN } from '../../src/broker/peers/adaptive-timeout.js';
+import { HEARTBEAT_INTERVAL_MS, ISOLATED_TIMEOUT_MS } from '../../src/broker/peers/liveness.js';
+import { GAP_TIMEOUT_MS_MAX } from '../../src/broker/peers/adaptive-timeout.js';
+import { FAILURE_TIMEOUTS_DEFAULT } from '../../src/broker/base/broker-options.js';
 
 /** A silence is noticed, and a leader without a quorum steps down, within this. */
-const STEP_DOWN_MS =
-  LIMITS.heartbeatTimeoutMsMax + 2 * HEARTBEAT_INTERVAL_MS + DEFAULT_RAFT_TUNING.checkQuorumMs;
+const STEP_DOWN_MS = ISOLATED_TIMEOUT_MS + 2 * HEARTBEAT_INTERVAL_MS + DEFAULT_RAFT_TUNING.checkQuorumMs;
 
 let cluster: MiniCluster;
 
@@ -50,8 +49,8 @@ describe('a cut network', () => {
     }
     await cluster.elected('orders', 0, ['n1']);
     const tookMs = cluster.clock.monotonicMs() - startMs;
-    expect(tookMs).toBeGreaterThan(HEARTBEAT_TIMEOUT_MS_MIN - HEARTBEAT_INTERVAL_MS);
-    expect(tookMs).toBeLessThan(LIMITS.heartbeatTimeoutMsMax + 100);
+    expect(tookMs).toBeGreaterThan(FAILURE_TIMEOUTS_DEFAULT.heartbeatMsMin - HEARTBEAT_INTERVAL_MS);
+    expect(tookMs).toBeLessThan(GAP_TIMEOUT_MS_MAX + 100);
   });
 
   it.each(['what the leader sends', 'what the leader is sent'])(
@@ -63,7 +62,8 @@ describe('a cut network', () => {
         else cluster.network.silence(peer, 'n1');
       }
       const leader = await cluster.elected('orders', 0, ['n1']);
-      await cluster.run(STEP_DOWN_MS);
+      // A leader that still hears its peers waits twice as long for their acknowledgements.
+      await cluster.run((lost === 'what the leader sends' ? 2 : 1) * STEP_DOWN_MS);
       expect(role('n1')).not.toBe('leader');
       await cluster.produced(leader, 'orders', 'second');
     },
@@ -108,7 +108,7 @@ describe('a cut network', () => {
   it('says that it does not know when the leadership went and nothing came in its place', async () => {
     await withTopic();
     for (const peer of ['n2', 'n3']) cluster.network.silence('n1', peer);
-    const error = await rejection(cluster.answer(cluster.produce('n1', 'orders', 'maybe', 'all', 2_000)));
+    const error = await rejection(cluster.answer(cluster.produce('n1', 'orders', 'maybe', 'all', 3_000)));
     expect([error.reason, error.outcome]).toEqual(['LEADERSHIP_LOST', 'UNKNOWN']);
   });
 

@@ -32,6 +32,10 @@ const VOTE_TIMEOUT_MS = 2_000;
 
 export class MemoryNetwork {
   readonly clock: ManualClock;
+  /** One-way delay of every message. */
+  latencyMs = LATENCY_MS;
+  /** Payload bytes of the append requests sent to each broker. */
+  readonly appendedBytes = new Map<BrokerId, number>();
   readonly #endpoints = new Map<BrokerId, MemoryTransport>();
   /** Wires that carry nothing, as "from>to". */
   readonly #silent = new Set<string>();
@@ -123,7 +127,7 @@ export class MemoryNetwork {
 
   /** Delivers after the latency, if the wire carries then. */
   send(from: BrokerId, to: BrokerId, deliver: (events: PeerEvents) => void): void {
-    this.clock.schedule(LATENCY_MS, () => {
+    this.clock.schedule(this.latencyMs, () => {
       this.whenFree(to, () => {
         const events = this.carries(from, to) ? this.#endpoints.get(to)?.events : undefined;
         if (events !== undefined) deliver(events);
@@ -193,6 +197,12 @@ export class MemoryTransport implements PeerTransport {
     appends: readonly InGroup<Replication>[],
     announcements: readonly LeaderAnnouncement[],
   ): void {
+    const entries = appends.flatMap(({ message }) => (message.kind === 'append' ? message.entries : []));
+    const { appendedBytes } = this.#network;
+    appendedBytes.set(
+      to,
+      entries.reduce((sum, { payload }) => sum + payload.length, appendedBytes.get(to) ?? 0),
+    );
     this.#onStream(to, (events) => events.appendsReceived(this.id, appends, announcements));
   }
 
@@ -210,15 +220,16 @@ export class MemoryTransport implements PeerTransport {
   sendHeartbeat(to: BrokerId, sequence: number): void {
     const number = this.streamNumber(to);
     this.#onStream(to, (far) => {
-      if (!far.isConnectedTo(this.id)) return;
+      far.dataReceived(this.id);
+      const [confirmed, load] = [far.isConnectedTo(this.id) ? sequence : 0, far.load];
       this.#network.send(to, this.id, (events) => {
-        if (this.streamNumber(to) === number) events.heartbeatConfirmed(to, sequence);
+        if (this.streamNumber(to) === number) events.heartbeatConfirmed(to, confirmed, load);
       });
     });
   }
 
-  requestVotes(to: BrokerId, requests: readonly InGroup<VoteRequest>[]) {
-    return this.#call<readonly InGroup<VoteReply>[]>(to, VOTE_TIMEOUT_MS, (events) =>
+  requestVotes(to: BrokerId, requests: readonly InGroup<VoteRequest>[], timeoutMs: number) {
+    return this.#call<readonly InGroup<VoteReply>[]>(to, timeoutMs, (events) =>
       events.votesRequested(this.id, requests),
     );
   }

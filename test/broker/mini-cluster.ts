@@ -46,6 +46,8 @@ export class MiniCluster {
   readonly disks = new Map<BrokerId, FaultyDisk>();
   /** Of the brokers that are booted from now on; undefined for the default. */
   leaderBalance: LeaderBalance | undefined;
+  /** Applies to brokers that start afterwards. */
+  catchUpBytesPerSecond = 0;
   readonly #tuning: Partial<RaftTuning>;
   readonly #members = new Map<BrokerId, Member>();
   readonly #incarnations = new Map<FaultyDisk, string>();
@@ -123,6 +125,7 @@ export class MiniCluster {
         rack: '',
         version: '0.2.0',
         tuning: this.#tuning,
+        catchUpBytesPerSecond: this.catchUpBytesPerSecond,
         leaderBalance: this.leaderBalance,
       },
       {

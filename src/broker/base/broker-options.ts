@@ -10,6 +10,8 @@ import type { Journal } from '../../storage/journal/journal.js';
 import type { Clock } from './clock.js';
 import type { ExternalAddresses, PeerTransport } from './peer-port.js';
 import type { Raft } from '../../raft/raft.js';
+import type { MemoryPool } from '../../base/memory-pool.js';
+import type { TaskScheduler } from '../../base/task-scheduler.js';
 
 export interface BrokerOptions extends FeatureLevelOptions {
   readonly id: BrokerId;
@@ -58,6 +60,10 @@ export interface BrokerOptions extends FeatureLevelOptions {
   readonly scrubIntervalMs?: number | undefined;
   /** Disk space that is reserved and cannot be used for records. Defaults to 256 MiB. */
   readonly diskReserveBytes?: number | undefined;
+  /** Bounds of the adaptive failure detection timeouts. Defaults to `FAILURE_TIMEOUTS_DEFAULT`. */
+  readonly failureTimeouts?: FailureTimeouts | undefined;
+  /** Maximum rate at which this broker sends data to out-of-sync followers. Zero, the default, means unlimited. */
+  readonly catchUpBytesPerSecond?: number | undefined;
   /** Returns the current warnings for the operator. By default there are none. */
   readonly warnings?: (() => readonly string[]) | undefined;
   /**
@@ -109,6 +115,10 @@ export interface BrokerDependencies {
   ) => void;
   /** Metrics that the broker updates. Defaults to a new instance. */
   readonly metrics?: BrokerMetrics | undefined;
+  /** The memory pool that the broker shares with its listeners. Defaults to a pool of the default size. */
+  readonly memory?: MemoryPool | undefined;
+  /** The scheduler that the broker shares with its listeners and its journal. Defaults to a new one. */
+  readonly tasks?: TaskScheduler | undefined;
   /** Called once, with the cause, when the broker hits a fatal error. */
   readonly onFatal: (error: BellwetherError) => void;
   /** Called when the broker's readiness changes (see readiness.ts). A broker is initially not ready. */
@@ -145,3 +155,21 @@ export interface FeatureLevelOptions {
 
 /** Creates a Raft core from the arguments of the `Raft` constructor. */
 export type RaftFactory = (...parts: ConstructorParameters<typeof Raft>) => Raft;
+
+export interface FailureTimeouts {
+  /** Shortest silence after which a peer is suspected. */
+  readonly heartbeatMsMin: number;
+  /** Silence after which a peer is always suspected, even if the whole cluster is slow. */
+  readonly heartbeatMsMax: number;
+  /** Shortest disk stall after which this broker resigns its leaderships. */
+  readonly diskMsMin: number;
+  /** Disk stall after which this broker always resigns, even if its peers' disks are no faster. */
+  readonly diskMsMax: number;
+}
+
+export const FAILURE_TIMEOUTS_DEFAULT: FailureTimeouts = {
+  heartbeatMsMin: 150,
+  heartbeatMsMax: 5_000,
+  diskMsMin: 500,
+  diskMsMax: 30_000,
+};

@@ -2,11 +2,6 @@
 
 export const LIMITS = {
   /**
-   * Maximum adaptive heartbeat timeout. A peer that does not respond within its timeout is suspected of having
-   * failed. See adaptive-timeout.ts.
-   */
-  heartbeatTimeoutMsMax: 350,
-  /**
    * Grace period for reconnecting a broken inter-broker stream. It applies only while the peer's port accepts
    * connections. When the grace period expires, the link is considered down. A handshake between two busy brokers
    * can take much of the grace period. An isolated leader remains the leader during the grace period, but cannot
@@ -14,10 +9,10 @@ export const LIMITS = {
    */
   streamGraceMs: 500,
   /**
-   * Latency threshold for a slow disk. While a write is pending for longer, the broker stops acknowledging
-   * heartbeats, so that peers consider the broker unresponsive.
+   * Minimum heartbeat timeout and disk timeout during and shortly after heavy load. Long pauses are expected then, and
+   * a leader change would only add load. A broken connection still marks a link down immediately.
    */
-  diskSlowMs: 300,
+  loadedTimeoutMs: 2_000,
   /** Default amount of disk space that is reserved and cannot be used for records. */
   diskReserveBytes: 268_435_456,
   /**
@@ -94,3 +89,8 @@ export const LIMITS = {
   /** Minimum interval between repeated "waiting for ..." log messages. */
   waitLogMs: 5_000,
 } as const;
+
+/** Returns the grace period for reconnecting a stream. The TCP probe and the handshakes take several round trips. */
+export function streamGraceMs(roundTripMs: number): number {
+  return LIMITS.streamGraceMs + 5 * roundTripMs;
+}

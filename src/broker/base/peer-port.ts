@@ -3,7 +3,7 @@
  * in-memory implementation.
  */
 
-import type { LeadershipReport } from '../../cluster/leadership-change.js';
+import type { LeadershipCause, LeadershipReport } from '../../cluster/leadership-change.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { ConsumerGroupOffset } from '../../log/consumer-group-offset.js';
 import type {
@@ -27,6 +27,8 @@ import type {
 export interface InGroup<M> {
   readonly group: RaftGroupId;
   readonly message: M;
+  /** In vote requests and responses: why the sender believes that the group's last leader is gone, if it knows. */
+  readonly cause?: LeadershipCause | undefined;
 }
 
 /** A message that announces a Raft group's new leader or a leader's step-down. */
@@ -66,6 +68,14 @@ export interface SubmitResult {
   readonly result: Uint8Array;
 }
 
+/** The measurements that a broker reports in its heartbeat responses. */
+export interface BrokerLoad {
+  /** Duration of the last journal write, or the age of the oldest pending write if that is greater. */
+  readonly diskLatencyMs: number;
+  /** Moving average of the event loop lag. */
+  readonly eventLoopLagMs: number;
+}
+
 /**
  * Sends messages to peers. Messages are dropped if no stream to the peer is open. Raft retransmits dropped
  * messages.
@@ -95,6 +105,7 @@ export interface PeerTransport {
   requestVotes(
     to: BrokerId,
     requests: readonly InGroup<VoteRequest>[],
+    timeoutMs: number,
   ): Promise<readonly InGroup<VoteReply>[]>;
   orderCampaigns(to: BrokerId, orders: readonly InGroup<TimeoutNow>[]): Promise<void>;
   transferLeadership(to: BrokerId, request: TransferRequest, timeoutMs: number): Promise<void>;
@@ -200,8 +211,17 @@ export interface PeerEvents {
    * connections. The next event is `heartbeatStreamOpened` or `heartbeatStreamClosed`.
    */
   heartbeatStreamReconnecting(peer: BrokerId): void;
-  /** Called when the peer acknowledges the heartbeat with the given sequence number. */
-  heartbeatConfirmed(peer: BrokerId, sequence: number): void;
+  /**
+   * Called for each heartbeat response. `sequence` is 0 if the peer declined to acknowledge the heartbeat. `load` is
+   * undefined if the peer runs release 0.2.0 or earlier.
+   */
+  heartbeatConfirmed(peer: BrokerId, sequence: number, load?: BrokerLoad): void;
+  /** Called when a heartbeat or any replication data, even part of a message, arrives from the peer. */
+  dataReceived(peer: BrokerId): void;
+  /** This broker's measurements, for its heartbeat responses. */
+  readonly load: BrokerLoad;
+  /** Returns the average round-trip time to the peer, or 0 if it is unknown. */
+  roundTripMs(peer: BrokerId): number;
   /** Called when the peer rejects this broker, for example because of a cluster ID or incarnation mismatch. */
   rejectedByPeer(peer: BrokerId, error: BellwetherError): void;
   appendsReceived(

@@ -1,6 +1,6 @@
 /**
- * Tracks whether this broker is under heavy load from processing thousands of Raft groups. Under such load, peers
- * are usually busy too and respond slowly.
+ * Tracks whether this broker is under heavy load, from processing thousands of Raft groups or from client traffic. Under
+ * such load, peers are usually busy too and respond slowly.
  */
 
 import type { Clock } from './clock.js';

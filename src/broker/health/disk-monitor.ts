@@ -1,31 +1,24 @@
 /**
- * Detects a stalled disk. A broker with a stalled disk must not appear alive to its peers (B27). The broker first
- * stops acknowledging heartbeats. If the stall continues, the broker resigns as leader of all its Raft groups. It
- * announces the resignations so that followers do not wait for the heartbeat timeout.
+ * Detects a stalled disk. A broker whose disk is much slower than its peers' disks must not appear alive (B27). The
+ * broker first declines heartbeats. If the stall continues, the broker resigns as leader of all its Raft groups.
+ *
+ * While the peers' disks are slow too, the broker keeps its leaderships up to the maximum disk timeout.
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { BrokerId } from '../../raft/types.js';
-import type { BrokerOptions, BrokerDependencies } from '../base/broker-options.js';
+import type { BrokerDependencies, BrokerOptions, FailureTimeouts } from '../base/broker-options.js';
 import type { Clock } from '../base/clock.js';
 import { type DiskSpace, diskSpaceOf } from './disk-space.js';
-import { LIMITS } from '../base/limits.js';
+import type { MemoryBudget } from '../../base/memory-pool.js';
 
+/** Fraction of the disk timeout after which the broker declines heartbeats. */
+const SLOW_FRACTION = 0.6;
 /**
- * Latency threshold for a stalled disk. If a write is pending for longer, the broker resigns as leader of all its
- * Raft groups.
- */
-export const DISK_STALL_MS = 500;
-/**
- * Maximum bytes waiting to be written to disk, across all partitions. Above this limit, client writes are rejected.
+ * Maximum write backlog, across all partitions, at which client writes are accepted. Above the same backlog, the broker
+ * stops reading appends from its peers. A memory pool below the default size lowers the limit.
  */
 export const CLIENT_WRITE_BYTES_MAX = 134_217_728;
-/**
- * Maximum write backlog for replication. Above this limit, the broker applies backpressure and stops reading
- * replicated entries from the network. The sum of this limit and `CLIENT_WRITE_BYTES_MAX` must stay below the
- * journal's limit on pending bytes.
- */
-export const REPLICA_WRITE_BYTES_MAX = 134_217_728;
 /** Polling interval while waiting for the write backlog to drain. */
 export const WRITE_BACKLOG_POLL_MS = 5;
 
@@ -35,6 +28,17 @@ export interface PendingWrites {
   readonly oldestMs: () => number;
   /** Returns the total size of the pending writes. Writes stay in memory until they are on disk. */
   readonly bytes: () => number;
+  /** Returns the duration of the last completed write. */
+  readonly lastLatencyMs: () => number;
+}
+
+/** Decides how long a disk write may take. */
+export interface DiskPolicy {
+  readonly bounds: FailureTimeouts;
+  readonly budget: MemoryBudget;
+  /** Returns the disk timeout that the current load and round-trip time call for, before the bounds are applied. */
+  timeoutMs(): number;
+  arePeerDisksFaster(pendingMs: number): boolean;
 }
 
 export class DiskMonitor {
@@ -42,10 +46,15 @@ export class DiskMonitor {
   readonly #pending: PendingWrites;
   readonly space: DiskSpace;
   readonly #onStalled: (pendingMs: number) => void;
+  readonly #policy: DiskPolicy;
+  readonly #backlogBytesMax: number;
   #oldestMs = Infinity;
   #lastBeatMs = 0;
   /** Age of the oldest pending write, excluding this process's event loop lag. */
   #pendingMs = 0;
+  /** The part of `#pendingMs` for which the peers' disks have been much faster. */
+  #outlierMs = 0;
+  #isSlow = false;
   #stalled = false;
 
   constructor(
@@ -53,7 +62,12 @@ export class DiskMonitor {
     pending: PendingWrites,
     space: DiskSpace,
     onStalled: (pendingMs: number) => void,
+    policy: DiskPolicy,
   ) {
+    this.#policy = policy;
+    // Writes are accepted until the limit is exceeded, so half of the budget is left for those already in flight.
+    this.#backlogBytesMax = Math.min(CLIENT_WRITE_BYTES_MAX, policy.budget.limitBytes / 2);
+    policy.budget.measureWith(pending.bytes);
     this.#clock = clock;
     this.#pending = pending;
     this.space = space;
@@ -68,7 +82,7 @@ export class DiskMonitor {
   checkWriteCapacity(broker: BrokerId): void {
     this.space.check(broker);
     const bytes = this.#pending.bytes();
-    const bytesMax = Math.floor(this.space.backlogMax(CLIENT_WRITE_BYTES_MAX));
+    const bytesMax = Math.floor(this.space.backlogMax(this.#backlogBytesMax));
     if (bytes <= bytesMax) return;
     throw new BellwetherError(
       'BROKER_WRITE_BUFFER_FULL',
@@ -82,7 +96,7 @@ export class DiskMonitor {
    * Otherwise returns a promise that resolves when the write backlog has drained below its limit.
    */
   caughtUp(): Promise<void> | undefined {
-    const isCaughtUp = (): boolean => this.#pending.bytes() <= this.space.backlogMax(REPLICA_WRITE_BYTES_MAX);
+    const isCaughtUp = (): boolean => this.#pending.bytes() <= this.space.backlogMax(this.#backlogBytesMax);
     if (isCaughtUp()) return undefined;
     return new Promise((resolve) => {
       const poll = (): void => {
@@ -93,9 +107,14 @@ export class DiskMonitor {
     });
   }
 
-  /** Whether a write has been pending for longer than `LIMITS.diskSlowMs`. */
+  /** Whether the disk is so slow that the broker declines heartbeats. */
   get isSlow(): boolean {
-    return this.#pendingMs > LIMITS.diskSlowMs;
+    return this.#isSlow;
+  }
+
+  /** Duration of the last write, or the age of the oldest pending write if that is greater. */
+  get latencyMs(): number {
+    return Math.max(this.#pending.lastLatencyMs(), this.#clock.monotonicMs() - this.#pending.oldestMs());
   }
 
   /**
@@ -107,12 +126,20 @@ export class DiskMonitor {
     const nowMs = this.#clock.monotonicMs();
     const oldestMs = this.#pending.oldestMs();
     const sinceBeatMs = nowMs - this.#lastBeatMs - Math.max(0, lagMs);
-    if (oldestMs === Infinity) this.#pendingMs = 0;
-    else if (oldestMs === this.#oldestMs) this.#pendingMs += Math.max(0, sinceBeatMs);
-    else this.#pendingMs = Math.max(0, Math.min(nowMs - oldestMs, sinceBeatMs));
+    const isSameWrite = oldestMs === this.#oldestMs;
+    const addedMs = Math.max(0, Math.min(nowMs - oldestMs, sinceBeatMs));
     this.#oldestMs = oldestMs;
     this.#lastBeatMs = nowMs;
-    const stalled = this.#pendingMs > DISK_STALL_MS;
+    const { diskMsMin, diskMsMax } = this.#policy.bounds;
+    const timeoutMs = Math.min(diskMsMax, Math.max(diskMsMin, this.#policy.timeoutMs()));
+    this.#pendingMs = (isSameWrite ? this.#pendingMs : 0) + addedMs;
+    const isOutlier = this.#policy.arePeerDisksFaster(Math.max(this.#pendingMs, SLOW_FRACTION * timeoutMs));
+    this.#outlierMs = isOutlier ? (isSameWrite ? this.#outlierMs : 0) + addedMs : 0;
+    // Peers stop reporting faster disks if their links go down, so a stall that has been detected lasts until the write ends.
+    const exceeds = (fraction: number): boolean =>
+      this.#outlierMs > fraction * timeoutMs || this.#pendingMs > diskMsMax - (1 - fraction) * diskMsMin;
+    this.#isSlow = exceeds(SLOW_FRACTION) || (this.#isSlow && isSameWrite);
+    const stalled = exceeds(1) || (this.#stalled && isSameWrite);
     if (stalled && !this.#stalled) this.#onStalled(this.#pendingMs);
     this.#stalled = stalled;
   }
@@ -121,9 +148,10 @@ export class DiskMonitor {
 export function createDiskMonitor(
   options: BrokerOptions,
   parts: BrokerDependencies,
-  oldestMs: () => number,
+  writes: Omit<PendingWrites, 'bytes'>,
   onStalled: (pendingMs: number) => void,
+  policy: DiskPolicy,
 ): DiskMonitor {
-  const pending = { oldestMs, bytes: () => parts.journal.pendingBytes };
-  return new DiskMonitor(parts.clock, pending, diskSpaceOf(options, parts), onStalled);
+  const pending = { ...writes, bytes: () => parts.journal.pendingBytes };
+  return new DiskMonitor(parts.clock, pending, diskSpaceOf(options, parts), onStalled, policy);
 }

@@ -22,7 +22,6 @@ import type { BrokerOptions } from '../base/broker-options.js';
 import type { Clock } from '../base/clock.js';
 import { CLUSTER_GROUP } from '../metadata/cluster-host.js';
 import type { LeaderTable } from '../base/leader-table.js';
-import { LIMITS } from '../base/limits.js';
 
 /** Delay before the broker reports not ready after it loses the quorum or the controller. */
 export const UNREADY_AFTER_MS = 1_000;
@@ -170,7 +169,10 @@ export class Readiness {
       add('DISK_FULL', 'free disk space is below the reserve, so the broker rejects writes');
     }
     if (nowMs - this.#diskSlowAtMs < DISK_READY_AFTER_MS) {
-      add('DISK_SLOW', `a disk write took longer than ${String(LIMITS.diskSlowMs)} ms`);
+      add(
+        'DISK_SLOW',
+        'a disk write took much longer than on the other brokers, or exceeded the maximum disk timeout',
+      );
     }
     return causes;
   }

@@ -9,6 +9,7 @@ import type { TimeoutNow } from '../../raft/messages.js';
 import type { BrokerId, RaftGroupId, Term } from '../../raft/types.js';
 import type { Clock } from '../base/clock.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
+import type { InGroup } from '../base/peer-port.js';
 
 /**
  * Maximum delay between a new leader's first commit and its first client write. A later write is not included in
@@ -32,6 +33,7 @@ export interface TimelineContext {
   announced(group: RaftGroupId): PreviousLeader | undefined;
   /** Returns the group's last leader according to the replicated leadership history. */
   recorded(group: RaftGroupId): PreviousLeader | undefined;
+  raftOf(group: RaftGroupId): RaftGroup['raft'] | undefined;
 }
 
 /** The cause and detection time of a leader's failure or step-down. */
@@ -66,6 +68,10 @@ export class LeadershipTimeline {
   /** Suspected failure of each unreachable peer, by broker ID. */
   readonly #suspicions = new Map<BrokerId, Suspicion>();
   readonly #leaderLosses = new Map<RaftGroupId, LeaderLoss>();
+  /** The last suspicion of each peer, which is kept after the link recovers. */
+  readonly #pastSuspicions = new Map<BrokerId, Suspicion>();
+  /** The cause that another replica gave for each group's election. */
+  readonly #reportedCauses = new Map<RaftGroupId, LeadershipCause>();
   /** Raft groups that have had no client write since this broker became their leader, oldest first. */
   readonly #pendingFirstWrites = new Map<RaftGroupId, PendingFirstWrite>();
 
@@ -101,6 +107,7 @@ export class LeadershipTimeline {
       blockedMs: undefined,
     };
     this.#suspicions.set(peer, suspicion);
+    this.#pastSuspicions.set(peer, suspicion);
     return ({ id, raft }) => {
       if (raft.leader !== peer) return;
       this.#leaderLosses.set(id, { previous: { leader: peer, term: raft.term }, ...suspicion });
@@ -132,15 +139,40 @@ export class LeadershipTimeline {
     }
   }
 
-  /** Discards the Raft group's leader change measurements if another broker has become the leader. */
+  /** Records that the connection to a peer was replaced. A leader on that peer may have restarted. */
+  linkReconnected(peer: BrokerId): void {
+    const sinceMs = this.#context.clock.monotonicMs();
+    this.#pastSuspicions.set(peer, {
+      cause: 'CONNECTION_LOST',
+      lastAckMs: undefined,
+      sinceMs,
+      blockedMs: undefined,
+    });
+  }
+
+  /** Adds this broker's explanation of the election to a vote request or response. The winner may have none of its own. */
+  withCause<M>({ group, message }: InGroup<M>): InGroup<M> {
+    const raft = this.#context.raftOf(group);
+    const cause = raft && this.#explain(group, raft).cause;
+    return cause === undefined || cause === 'UNKNOWN' ? { group, message } : { group, message, cause };
+  }
+
+  /** Records the explanation in another replica's vote request or response. */
+  causeReported(group: RaftGroupId, cause: LeadershipCause | undefined): void {
+    if (cause !== undefined && this.#context.raftOf(group) !== undefined)
+      this.#reportedCauses.set(group, cause);
+  }
+
+  /** Discards the record of a leader loss once the group has an established leader again. */
   groupAdvanced({ id, raft }: RaftGroup): void {
-    if (this.#leaderLosses.size > 0 && raft.role === 'follower' && raft.leader !== undefined) {
-      this.#leaderLosses.delete(id);
-    }
+    const isFollowing = raft.role === 'follower' && raft.leader !== undefined;
+    if (isFollowing && this.#leaderLosses.size > 0) this.#leaderLosses.delete(id);
+    if (isFollowing && this.#reportedCauses.size > 0) this.#reportedCauses.delete(id);
   }
 
   forget(group: RaftGroupId): void {
     this.#leaderLosses.delete(group);
+    this.#reportedCauses.delete(group);
     this.#pendingFirstWrites.delete(group);
   }
 
@@ -152,11 +184,9 @@ export class LeadershipTimeline {
     const { self, clock } = this.#context;
     const nowMs = clock.monotonicMs();
     const electedMs = raft.electedAs?.sinceMs ?? nowMs;
-    const announced = this.#context.announced(id);
-    const loss = this.#leaderLosses.get(id);
-    const previous = newest(raft.term, announced, loss?.previous, this.#context.recorded(id));
-    const why = loss ?? this.#resignation(raft, previous) ?? this.#suspicionOf(previous);
+    const { previous, why, cause } = this.#explain(id, raft);
     this.#leaderLosses.delete(id);
+    this.#reportedCauses.delete(id);
     this.#pendingFirstWrites.set(id, { term: raft.term, sinceMs: nowMs });
     this.#dropLate(nowMs);
     return {
@@ -165,7 +195,7 @@ export class LeadershipTimeline {
       leader: self,
       previousLeader: previous?.leader ?? '',
       previousTerm: previous?.term ?? 0,
-      cause: causeOf(raft, previous, announced, why),
+      cause,
       changedAtMs: Math.floor(clock.wallMs()),
       detectUs: why?.lastAckMs === undefined ? undefined : microseconds(why.sinceMs - why.lastAckMs),
       electUs: why && microseconds(electedMs - why.sinceMs),
@@ -186,6 +216,22 @@ export class LeadershipTimeline {
     if (awaited?.term !== term) return undefined;
     this.#pendingFirstWrites.delete(group);
     return { group, term, firstWriteUs: microseconds(nowMs - awaited.sinceMs) };
+  }
+
+  /** Finds the group's previous leader and the reason why it was replaced. First-hand evidence takes precedence. */
+  #explain(
+    id: RaftGroupId,
+    raft: RaftGroup['raft'],
+  ): { previous: PreviousLeader | undefined; why: Suspicion | undefined; cause: LeadershipCause } {
+    const announced = this.#context.announced(id);
+    const loss = this.#leaderLosses.get(id);
+    const beforeTerm = raft.role === 'leader' ? raft.term : Infinity;
+    const previous = newest(beforeTerm, announced, loss?.previous, this.#context.recorded(id));
+    const why = loss ?? this.#resignation(raft, previous) ?? this.#suspicionOf(previous);
+    const own = causeOf(raft, previous, announced, why);
+    if (own !== 'UNKNOWN') return { previous, why, cause: own };
+    const past = previous && this.#pastSuspicions.get(previous.leader);
+    return { previous, why, cause: this.#reportedCauses.get(id) ?? past?.cause ?? own };
   }
 
   #dropLate(nowMs: number): void {

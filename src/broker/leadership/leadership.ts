@@ -16,7 +16,7 @@ import { LIMITS } from '../base/limits.js';
 import type { LeaderAnnouncement } from '../base/peer-port.js';
 import { appendCommand, type Submitter } from '../metadata/submit.js';
 
-export interface LeadershipContext extends RecorderContext, Pick<TimelineContext, 'self'> {
+export interface LeadershipContext extends RecorderContext, Pick<TimelineContext, 'self' | 'raftOf'> {
   readonly table: LeaderTable;
   readonly metrics: BrokerMetrics;
   history(): LeadershipHistoryView;
@@ -25,6 +25,7 @@ export interface LeadershipContext extends RecorderContext, Pick<TimelineContext
 /** The subset of `Broker` that the leadership history depends on. */
 export interface LeadershipOwner extends Submitter {
   readonly isServing: boolean;
+  raftGroup(id: RaftGroupId): RaftGroup | undefined;
   readonly metrics: BrokerMetrics;
   readonly log: RecorderContext['log'];
 }
@@ -38,6 +39,7 @@ export function leadershipOf(broker: LeadershipOwner): Leadership {
     log,
     metrics,
     history: () => broker.cluster.state.leadership,
+    raftOf: (group) => broker.raftGroup(group)?.raft,
     isServing: () => broker.isServing,
     submit: async (command) => {
       await appendCommand(broker, command, LIMITS.defaultTimeoutMs);
@@ -56,6 +58,7 @@ export class Leadership {
     this.timeline = new LeadershipTimeline({
       self,
       clock,
+      raftOf: (group) => context.raftOf(group),
       announced: (group) => table.lastLeaderOf(group),
       recorded: (group) => context.history().ofGroup(group)[0],
     });

@@ -5,8 +5,11 @@
 
 import type { Segment } from '../../storage/format/segment.js';
 import type { Clock } from '../base/clock.js';
-import type { Repairs, Replica } from './repairs.js';
+import { type Repairs, type Replica, replicaOf } from './repairs.js';
 import { CorruptSegmentError } from '../../storage/format/corrupt-segment-error.js';
+import type { BrokerOptions } from '../base/broker-options.js';
+import type { ClusterHost } from '../metadata/cluster-host.js';
+import type { RaftGroup } from '../multiraft/raft-group.js';
 
 /** Maximum read rate of the scrub. */
 const SCRUB_BYTES_PER_SECOND = 4_194_304;
@@ -88,4 +91,19 @@ export class Scrub {
       if (!this.#isStopped) this.#cancel = this.#context.clock.schedule(ms, resolve);
     });
   }
+}
+
+export function scrubOf(
+  broker: Pick<ScrubContext, 'clock' | 'log'> & {
+    readonly options: BrokerOptions;
+    readonly cluster: ClusterHost;
+  },
+  repairs: Repairs,
+  groups: () => Iterable<RaftGroup>,
+  failed: (error: unknown) => void,
+): Scrub {
+  const { clock, log } = broker;
+  const replicas = (): Iterable<Replica> =>
+    [...groups()].map((group) => replicaOf(group.id, group, broker.cluster.state));
+  return new Scrub({ clock, repairs, replicas, log, failed }, broker.options.scrubIntervalMs);
 }

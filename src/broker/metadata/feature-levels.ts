@@ -16,6 +16,7 @@ import type { Clock } from '../base/clock.js';
 import { LIMITS } from '../base/limits.js';
 import type { PeerIdentity } from '../base/peer-port.js';
 import type { FeatureLevelOptions } from '../base/broker-options.js';
+import { submitCommand, type Submitter } from './submit.js';
 
 /**
  * Maximum time that a broker in a new cluster waits for the initial feature level upgrade. After this timeout, the
@@ -182,4 +183,20 @@ export class FeatureLevels {
     }
     this.#isUpdatingDirectory = false;
   }
+}
+
+export function featureLevelsOf(
+  broker: Submitter & { readonly options: FeatureLevelOptions; isAlive(id: BrokerId): boolean },
+  raiseFormat: FeatureLevelsContext['raiseFormat'],
+): FeatureLevels {
+  return new FeatureLevels(broker.options, {
+    self: broker.id,
+    clock: broker.clock,
+    state: () => broker.cluster.state,
+    members: () => broker.cluster.members ?? [],
+    isAlive: (id) => broker.isAlive(id),
+    isController: () => broker.cluster.group.raft.leadsWithCommit,
+    submit: (command) => submitCommand(broker, command, LIMITS.defaultTimeoutMs),
+    raiseFormat,
+  });
 }

@@ -96,10 +96,10 @@ export class Outbox {
   /** Sends all batched messages. */
   flush(): void {
     for (const [peer, bundle] of this.#bundles) {
-      if (bundle.replies.length > 0) this.#transport.sendAppendReplies(peer, bundle.replies);
-      this.#flushAppends(peer, bundle);
       for (const votes of slices(bundle.votes)) this.#events.requestVotes(peer, votes);
       for (const campaigns of slices(bundle.campaigns)) this.#events.orderCampaigns(peer, campaigns);
+      if (bundle.replies.length > 0) this.#transport.sendAppendReplies(peer, bundle.replies);
+      this.#flushAppends(peer, bundle);
     }
     this.#bundles.clear();
   }

@@ -1,7 +1,7 @@
 /** Creates a broker's Raft groups, either empty or from the state recovered from disk. */
 
-import { DEFAULT_RAFT_TUNING, type RaftTuning } from '../../raft/config.js';
-import type { EntrySource, LogObserver } from '../../raft/log.js';
+import type { FlowControl, RaftTuning } from '../../raft/config.js';
+import type { LogObserver } from '../../raft/log.js';
 import { Raft } from '../../raft/raft.js';
 import { asLogIndex, type BrokerId, type RaftGroupId, type LogIndex } from '../../raft/types.js';
 import type { GroupLog } from '../../storage/raft-log/group-log.js';
@@ -10,7 +10,6 @@ import type { Journal } from '../../storage/journal/journal.js';
 import type { Clock } from '../base/clock.js';
 import { RaftGroup, type StateMachine } from './raft-group.js';
 import type { RaftFactory } from '../base/broker-options.js';
-import { CorruptSegmentError } from '../../storage/format/corrupt-segment-error.js';
 
 /** Number of bytes to read at a time when replaying the log into a state machine. */
 const REPLAY_CHUNK_BYTES = 4_194_304;
@@ -39,6 +38,7 @@ export class RaftGroupFactory {
   readonly #tuning: RaftTuning;
   readonly #newRaft: RaftFactory;
   readonly #mayLead: () => boolean;
+  readonly #flowOf: (id: RaftGroupId) => FlowControl;
 
   /** @param mayLead Returns false after the broker has started to shut down. See `RaftConfig.mayLead`. */
   constructor(
@@ -49,15 +49,17 @@ export class RaftGroupFactory {
       readonly recovered: ReadonlyMap<RaftGroupId, RecoveredGroup>;
       readonly newRaft?: RaftFactory | undefined;
     },
-    tuning: Partial<RaftTuning> | undefined,
+    tuning: RaftTuning,
     mayLead: () => boolean,
+    flowOf: (id: RaftGroupId) => FlowControl,
   ) {
     this.#self = self;
     this.#clock = parts.clock;
     this.#journal = parts.journal;
     this.#recovered = new Map(parts.recovered);
     this.#mayLead = mayLead;
-    this.#tuning = { ...DEFAULT_RAFT_TUNING, ...tuning };
+    this.#tuning = tuning;
+    this.#flowOf = flowOf;
     this.#newRaft = parts.newRaft ?? ((...core) => new Raft(...core));
   }
 
@@ -99,31 +101,16 @@ export class RaftGroupFactory {
         persistCommit,
         tuning: this.#tuning,
         mayLead: this.#mayLead,
+        flow: this.#flowOf(id),
         random: () => this.#clock.random(),
       },
-      sourceOf(log),
+      // `ReplicationFlow` reads older entries asynchronously, so the core never blocks on the disk.
+      { entries: (from, to, bytesMax) => log.entriesInMemory(from, to, bytesMax) },
       recovered && { hardState: recovered.hardState, log },
       machine,
     );
     return new RaftGroup(id, raft, log, machine, appliedIndex);
   }
-}
-
-/**
- * Wraps a log as the Raft core's `EntrySource`. Reading a corrupt range returns no entries until the range has been
- * repaired.
- */
-function sourceOf(log: GroupLog): EntrySource {
-  return {
-    entries(from, to, bytesMax) {
-      try {
-        return log.entries(from, to, bytesMax);
-      } catch (error) {
-        if (error instanceof CorruptSegmentError) return [];
-        throw error;
-      }
-    },
-  };
 }
 
 /**

@@ -76,6 +76,7 @@ export class Scheduler {
   #stopped = false;
   #timerMs = Infinity;
   #lastWriteMs = -Infinity;
+  #lastLatencyMs = 0;
   #cancelTimer: (() => void) | undefined;
 
   constructor(clock: Clock, journal: SchedulerJournal, outbox: Outbox, events: SchedulerEvents) {
@@ -108,6 +109,11 @@ export class Scheduler {
   /** Submission time of the oldest write that is not yet durable, or Infinity if all writes are durable. */
   get oldestWriteMs(): number {
     return this.#submitted[0]?.atMs ?? Infinity;
+  }
+
+  /** Time from submission to durability of the last completed write. */
+  get lastWriteLatencyMs(): number {
+    return this.#lastLatencyMs;
   }
 
   /** Whether the broker has written nothing for `IDLE_AFTER_MS`. */
@@ -241,8 +247,9 @@ export class Scheduler {
   #durable(sequence: number): void {
     const nowMs = this.#clock.monotonicMs();
     let done = 0;
-    for (const { journalSequence, groups } of this.#submitted) {
+    for (const { journalSequence, groups, atMs } of this.#submitted) {
       if (journalSequence > sequence) break;
+      if (done === 0) this.#lastLatencyMs = nowMs - atMs;
       for (const group of groups) {
         // Ignore writes of a replica that has been removed in the meantime.
         if (this.#groups.get(group.id) !== group) continue;

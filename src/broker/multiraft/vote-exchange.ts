@@ -21,10 +21,13 @@ export class VoteExchange {
   }
 
   /**
-   * Resolves when all vote responses have arrived. After `LIMITS.voteWaitMs`, resolves with the responses received
+   * Resolves when all vote responses have arrived. After `waitMs`, resolves with the responses received
    * so far.
    */
-  collect(requests: readonly InGroup<VoteRequest>[]): Promise<readonly InGroup<VoteReply>[]> {
+  collect(
+    requests: readonly InGroup<VoteRequest>[],
+    waitMs: number = LIMITS.voteWaitMs,
+  ): Promise<readonly InGroup<VoteReply>[]> {
     return new Promise((resolve) => {
       const replies: InGroup<VoteReply>[] = [];
       const forget: (() => void)[] = [];
@@ -34,7 +37,7 @@ export class VoteExchange {
         for (const each of forget) each();
         resolve(replies);
       };
-      const cancel = this.#clock.schedule(LIMITS.voteWaitMs, finish);
+      const cancel = this.#clock.schedule(waitMs, finish);
       this.#open.add(finish);
       for (const request of requests) {
         forget.push(

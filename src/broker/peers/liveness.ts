@@ -1,10 +1,14 @@
 /**
- * Failure detection. Heartbeats are exchanged per pair of brokers instead of per Raft group.
+ * Failure detection. Heartbeats are exchanged per pair of brokers instead of per Raft group. See ADR 25.
  *
- * A link is up if the heartbeat and replication streams are open and the peer has acknowledged a recent heartbeat.
- * The heartbeat timeout is measured from the send time, so both brokers detect an asymmetric network partition. A
- * stream failure that the transport has confirmed marks the link down immediately. The heartbeat timeout
- * (adaptive-timeout.ts) detects an unresponsive peer. Local event loop lag does not count toward the timeout.
+ * A link comes up when both streams are open and the peer acknowledges a heartbeat. It goes down in three cases:
+ *
+ * - The transport confirms that a stream has failed. The link goes down immediately.
+ * - No data has arrived from the peer for the heartbeat timeout. The round-trip time does not count as silence.
+ * - Data arrives, but no acknowledgement for twice that time. The link then works in one direction only.
+ *
+ * The short, adaptive timeout applies only if another peer was heard throughout the silence. Otherwise the network or
+ * this broker is the likely cause, an election would not help, and a longer timeout applies.
  */
 
 import type { BrokerId } from '../../raft/types.js';
@@ -14,6 +18,9 @@ import { AdaptiveTimeout } from './adaptive-timeout.js';
 import type { Clock } from '../base/clock.js';
 import { LIMITS } from '../base/limits.js';
 import type { Workload } from '../base/workload.js';
+import { FAILURE_TIMEOUTS_DEFAULT, type FailureTimeouts } from '../base/broker-options.js';
+import type { BrokerLoad } from '../base/peer-port.js';
+import { PeerSignal } from './peer-signal.js';
 
 /** Interval between heartbeats to each peer. */
 export const HEARTBEAT_INTERVAL_MS = 50;
@@ -27,12 +34,12 @@ export const IDLE_HEARTBEAT_INTERVAL_MS = 100;
  * that a peer process has exited.
  */
 const PROBE_TIMEOUT_MS = 100;
-/**
- * Heartbeat timeout during and shortly after heavy load, such as mass partition creation or mass elections. Peers
- * are under the same load, so long heartbeat gaps are expected. A broken connection still marks the link down
- * immediately.
- */
-const HEAVY_LOAD_HEARTBEAT_TIMEOUT_MS = 2_000;
+/** Minimum heartbeat timeout while no other peer is heard either. */
+export const ISOLATED_TIMEOUT_MS = 1_000;
+/** Ratio of the acknowledgement timeout to the heartbeat timeout. A rise in latency delays both directions. */
+const ACK_TIMEOUT_FACTOR = 2;
+/** A peer that is heard again this soon after being suspected was only delayed, and its timeout is raised. */
+export const FALSE_ALARM_WINDOW_MS = 250;
 
 const SUSPICION_CAUSES = ['CONNECTION_LOST', 'HEARTBEAT_MISSED'] as const;
 /** Reason why a link went down. */
@@ -44,6 +51,8 @@ export interface LivenessEvents {
    */
   beat(lagMs: number): void;
   sendHeartbeat(peer: BrokerId, sequence: number): void;
+  /** Called for each acknowledged heartbeat. */
+  measured(peer: BrokerId, roundTripMs: number, load: BrokerLoad | undefined): void;
   /** Returns whether this broker has had nothing to write recently. */
   isIdle(): boolean;
   linkUp(peer: BrokerId): void;
@@ -72,13 +81,14 @@ interface Link {
    */
   reconnectingUntilMs: number;
   up: boolean;
-  /** Time when the link last came up. */
-  upSinceMs: number;
-  /**
-   * Start of the heartbeat gap that last caused the link to go down. This is the send time of the last heartbeat
-   * acknowledged before the gap.
-   */
-  silentSinceMs: number;
+  /** Arrivals of any data from the peer. */
+  readonly data: PeerSignal;
+  /** Arrivals of heartbeat acknowledgements on the current stream. */
+  readonly acks: PeerSignal;
+  /** Whether the peer declined the last heartbeat, for example because its disk has stalled. Its data is then ignored. */
+  isDeclining: boolean;
+  /** Set while the link is down because of silence. A return before `falseAlarmUntilMs` raises the timeout. */
+  suspicion: { readonly silentSinceMs: number; readonly falseAlarmUntilMs: number } | undefined;
   readonly timeout: AdaptiveTimeout;
   readonly roundTrips: Histogram;
   /**
@@ -90,15 +100,11 @@ interface Link {
   confirmedSequence: number;
   /** Send times of unacknowledged heartbeats, by sequence number. */
   readonly sentAtMs: Map<number, number>;
-  /** Send time of the latest acknowledged heartbeat. */
-  confirmedAtMs: number;
   /**
    * Arrival time of the latest heartbeat acknowledgement on any stream. Undefined until the first acknowledgement
    * arrives.
    */
   lastAckMs: number | undefined;
-  /** Age of the latest acknowledged heartbeat, measured at the most recent heartbeat tick. */
-  ageMs: number;
 }
 
 /** An on-demand round of heartbeats, sent outside the regular interval. */
@@ -113,6 +119,7 @@ export class Liveness {
   readonly #workload: Pick<Workload, 'wasHeavyLately'>;
   readonly #metrics: LivenessMetrics;
   readonly #events: LivenessEvents;
+  readonly #bounds: FailureTimeouts;
   readonly #links = new Map<BrokerId, Link>();
   readonly #probes = new Set<Probe>();
   #nextProbe: Promise<void> | undefined;
@@ -126,7 +133,9 @@ export class Liveness {
     workload: Pick<Workload, 'wasHeavyLately'>,
     metrics: LivenessMetrics,
     events: LivenessEvents,
+    bounds: FailureTimeouts = FAILURE_TIMEOUTS_DEFAULT,
   ) {
+    this.#bounds = bounds;
     this.#clock = clock;
     this.#workload = workload;
     this.#metrics = metrics;
@@ -142,16 +151,16 @@ export class Liveness {
       heartbeatOpen: false,
       reconnectingUntilMs: -Infinity,
       up: false,
-      upSinceMs: -Infinity,
-      silentSinceMs: -Infinity,
+      data: new PeerSignal(),
+      acks: new PeerSignal(),
+      isDeclining: false,
+      suspicion: undefined,
       timeout: new AdaptiveTimeout(),
       roundTrips: this.#metrics.peerRoundTrips.of({ peer }),
       sequence: 0,
       confirmedSequence: 0,
       sentAtMs: new Map<number, number>(),
-      confirmedAtMs: -Infinity,
       lastAckMs: undefined,
-      ageMs: Infinity,
     });
   }
 
@@ -239,7 +248,8 @@ export class Liveness {
     if (link === undefined) return;
     const reconnected = open && link.dataOpen && link.up;
     link.dataOpen = open;
-    this.#updateLinkState(peer, link, 'CONNECTION_LOST');
+    if (!open) this.#markDown(peer, link, 'CONNECTION_LOST');
+    else if (this.#clock.monotonicMs() - link.acks.lastMs <= this.timeoutMs(peer)) this.#markUp(peer, link);
     if (reconnected && link.up) this.#events.linkReconnected(peer);
   }
 
@@ -247,9 +257,9 @@ export class Liveness {
    * Suspends the heartbeat timeout for a grace period while the heartbeat stream reconnects. A healthy peer cannot
    * acknowledge heartbeats during the handshake.
    */
-  heartbeatStreamReconnecting(peer: BrokerId): void {
+  heartbeatStreamReconnecting(peer: BrokerId, graceMs: number = LIMITS.streamGraceMs): void {
     const link = this.#links.get(peer);
-    if (link?.up === true) link.reconnectingUntilMs = this.#clock.monotonicMs() + LIMITS.streamGraceMs;
+    if (link?.up === true) link.reconnectingUntilMs = this.#clock.monotonicMs() + graceMs;
   }
 
   /**
@@ -264,37 +274,57 @@ export class Liveness {
     link.heartbeatOpen = open;
     link.reconnectingUntilMs = -Infinity;
     link.sentAtMs.clear();
-    link.confirmedAtMs = reconnected ? this.#clock.monotonicMs() : -Infinity;
-    if (!reconnected) link.ageMs = Infinity;
+    link.acks.lastMs = reconnected ? this.#clock.monotonicMs() : -Infinity;
+    link.data.lastMs = link.acks.lastMs;
     if (open) this.#send(peer, link);
-    this.#updateLinkState(peer, link, 'CONNECTION_LOST');
+    else this.#markDown(peer, link, 'CONNECTION_LOST');
   }
 
-  confirmed(peer: BrokerId, sequence: number): void {
+  /** Handles a heartbeat response. A `sequence` of 0 means that the peer declined to acknowledge the heartbeat. */
+  confirmed(peer: BrokerId, sequence: number, load?: BrokerLoad): void {
     const link = this.#links.get(peer);
-    const sentAtMs = link?.sentAtMs.get(sequence);
-    if (link === undefined || sentAtMs === undefined) return;
-    for (const older of link.sentAtMs.keys()) if (older <= sequence) link.sentAtMs.delete(older);
-    this.#recordSilence(link);
-    link.confirmedAtMs = Math.max(link.confirmedAtMs, sentAtMs);
+    if (link === undefined) return;
+    if (sequence === 0) link.isDeclining = true;
+    const sentAtMs = link.sentAtMs.get(sequence);
+    if (sentAtMs === undefined) return;
+    for (const older of link.sentAtMs.keys()) {
+      if (older > sequence) break;
+      link.sentAtMs.delete(older);
+    }
+    const nowMs = this.#clock.monotonicMs();
+    const gapMs = nowMs - link.acks.lastMs;
+    // A longer gap was either an outage or a pause of this broker, and says nothing about normal operation.
+    if (link.up && gapMs <= this.#bounded(link.timeout.ms)) link.timeout.recordSilence(gapMs);
+    link.isDeclining = false;
+    link.acks.arrived(nowMs, this.#gapMsMax);
+    link.data.arrived(nowMs, this.#gapMsMax);
     link.confirmedSequence = Math.max(link.confirmedSequence, sequence);
-    link.lastAckMs = this.#clock.monotonicMs();
-    link.roundTrips.observe(link.lastAckMs - sentAtMs);
+    link.lastAckMs = nowMs;
+    link.roundTrips.observe(nowMs - sentAtMs);
+    this.#events.measured(peer, nowMs - sentAtMs, load);
     this.#updateProbes(peer, sequence);
-    // An acknowledgement can mark a link up, but never down. Timeouts are evaluated on the heartbeat tick, where
-    // local event loop lag is known.
-    if (!link.up) this.#updateLinkState(peer, link, 'HEARTBEAT_MISSED');
+    this.#markUp(peer, link);
   }
 
-  /**
-   * Records the heartbeat gap that just ended in the adaptive timeout. The gap is measured at the last heartbeat
-   * tick, to exclude local event loop lag. After a stall, a peer acknowledges many old heartbeats in a burst.
-   * Heartbeats sent before the link recovered are ignored, so that the gap is counted only once.
-   */
-  #recordSilence(link: Link): void {
-    if (!link.up || link.confirmedAtMs < link.upSinceMs) return;
-    const silentMs = this.#clock.monotonicMs() - link.confirmedAtMs;
-    link.timeout.recordSilence(Math.min(silentMs, link.ageMs + this.#intervalMs));
+  /** Records that data arrived from the peer. */
+  received(peer: BrokerId): void {
+    const link = this.#links.get(peer);
+    if (link?.up === true && !link.isDeclining) link.data.arrived(this.#clock.monotonicMs(), this.#gapMsMax);
+  }
+
+  /** Returns how long the peer may be silent while other peers are heard. */
+  timeoutMs(peer: BrokerId): number {
+    const adaptiveMs = this.#links.get(peer)?.timeout.ms ?? 0;
+    return this.#bounded(Math.max(adaptiveMs, this.#workload.wasHeavyLately ? LIMITS.loadedTimeoutMs : 0));
+  }
+
+  #bounded(timeoutMs: number): number {
+    return Math.min(this.#bounds.heartbeatMsMax, Math.max(this.#bounds.heartbeatMsMin, timeoutMs));
+  }
+
+  /** A healthy peer responds once per interval. It may miss one response without counting as silent. */
+  get #gapMsMax(): number {
+    return 2 * this.#intervalMs;
   }
 
   /**
@@ -315,25 +345,47 @@ export class Liveness {
     const lagMs = nowMs - this.#lastBeatMs - intervalMs;
     this.#lastBeatMs = nowMs;
     this.#events.beat(lagMs);
-    for (const [peer, link] of this.#links) {
-      // Exclude local event loop stalls from the heartbeat timeout. This process cannot read the peer's
-      // acknowledgements during a stall.
-      if (lagMs > intervalMs) {
-        link.confirmedAtMs = Math.min(nowMs, link.confirmedAtMs + lagMs);
-        link.silentSinceMs += lagMs;
-      }
-      link.ageMs = nowMs - link.confirmedAtMs;
+    for (const link of this.#links.values()) {
       link.timeout.beat(intervalMs);
+      if (lagMs <= intervalMs) continue;
+      link.data.discount(nowMs, lagMs);
+      link.acks.discount(nowMs, lagMs);
+    }
+    for (const [peer, link] of this.#links) {
       if (this.#cancel === undefined) return;
       if (link.heartbeatOpen) this.#send(peer, link);
-      this.#updateLinkState(peer, link, 'HEARTBEAT_MISSED');
+      if (link.up && nowMs >= link.reconnectingUntilMs) this.#checkSilence(peer, link, nowMs);
+    }
+  }
+
+  #checkSilence(peer: BrokerId, link: Link, nowMs: number): void {
+    const timeoutMs = this.timeoutMs(peer);
+    for (const [signal, factor] of [
+      ['data', 1],
+      ['acks', ACK_TIMEOUT_FACTOR],
+    ] as const) {
+      const silentSinceMs = link[signal].lastMs;
+      if (nowMs - silentSinceMs <= this.#bounded(factor * timeoutMs)) continue;
+      const isOutlier = [...this.#links.values()].some(
+        (other) =>
+          other !== link &&
+          other.up &&
+          other[signal].steadyMsAfter(silentSinceMs) >= (factor * timeoutMs) / 2 + this.#intervalMs / 4,
+      );
+      const isolatedMs = this.#bounded(factor * Math.max(ISOLATED_TIMEOUT_MS, 2 * timeoutMs));
+      if (!isOutlier && !link.isDeclining && nowMs - silentSinceMs <= isolatedMs) continue;
+      this.#markDown(peer, link, 'HEARTBEAT_MISSED');
+      // A peer that declines heartbeats has reported its own failure, so a longer timeout would be wrong.
+      if (!link.isDeclining)
+        link.suspicion = { silentSinceMs, falseAlarmUntilMs: nowMs + FALSE_ALARM_WINDOW_MS };
+      return;
     }
   }
 
   #send(peer: BrokerId, link: Link): void {
     const nowMs = this.#clock.monotonicMs();
     for (const [sequence, sentAtMs] of link.sentAtMs) {
-      if (nowMs - sentAtMs < 2 * LIMITS.heartbeatTimeoutMsMax) break;
+      if (nowMs - sentAtMs < 2 * this.#bounds.heartbeatMsMax) break;
       link.sentAtMs.delete(sequence);
     }
     link.sequence += 1;
@@ -341,20 +393,23 @@ export class Liveness {
     this.#events.sendHeartbeat(peer, link.sequence);
   }
 
-  #updateLinkState(peer: BrokerId, link: Link, cause: SuspicionCause): void {
+  #markUp(peer: BrokerId, link: Link): void {
+    if (link.up || !link.dataOpen || !link.heartbeatOpen) return;
     const nowMs = this.#clock.monotonicMs();
-    const timeoutMs = this.#workload.wasHeavyLately ? HEAVY_LOAD_HEARTBEAT_TIMEOUT_MS : link.timeout.ms;
-    const fresh = nowMs < link.reconnectingUntilMs || nowMs - link.confirmedAtMs <= timeoutMs;
-    const up = link.dataOpen && link.heartbeatOpen && fresh;
-    if (up === link.up) return;
-    link.up = up;
-    if (!up) link.silentSinceMs = link.confirmedAtMs;
-    else {
-      link.upSinceMs = this.#clock.monotonicMs();
-      link.timeout.recordFalseAlarm(link.upSinceMs - link.silentSinceMs);
+    const { suspicion } = link;
+    if (suspicion !== undefined && nowMs <= suspicion.falseAlarmUntilMs) {
+      link.timeout.recordFalseAlarm(nowMs - suspicion.silentSinceMs);
     }
-    if (up) this.#events.linkUp(peer);
-    else this.#lost(peer, cause);
+    link.suspicion = undefined;
+    link.up = true;
+    this.#events.linkUp(peer);
+  }
+
+  #markDown(peer: BrokerId, link: Link, cause: SuspicionCause): void {
+    link.suspicion = undefined;
+    if (!link.up) return;
+    link.up = false;
+    this.#lost(peer, cause);
   }
 
   #lost(peer: BrokerId, cause: SuspicionCause): void {

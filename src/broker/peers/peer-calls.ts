@@ -6,9 +6,13 @@ import type { BrokerId, RaftGroupId } from '../../raft/types.js';
 import { requiresDiskSpace } from '../leadership/disk-full-transfers.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
 import type { InGroup, PeerTransport } from '../base/peer-port.js';
+import type { LeadershipTimeline } from '../leadership/leadership-timeline.js';
 
 export interface PeerCallsContext {
   readonly transport: PeerTransport;
+  readonly timeline: () => Pick<LeadershipTimeline, 'withCause' | 'causeReported'>;
+  /** Returns how long a voter may take to respond. */
+  voteWaitMs(): number;
   /** Delivers a response to its Raft group. */
   step(group: RaftGroupId, message: Message): void;
   groupOf(id: RaftGroupId): RaftGroup | undefined;
@@ -28,14 +32,17 @@ export class PeerCalls {
 
   requestVotes(to: BrokerId, requests: readonly InGroup<VoteRequest>[]): void {
     const open = new Map(requests.map(({ group, message }) => [group, message]));
+    const timeline = this.#context.timeline();
+    const explained = requests.map((request) => timeline.withCause(request));
     const failPending = (): void => {
       for (const [group, request] of open) this.#context.unanswered(group, request);
     };
     this.#background(
-      this.#context.transport.requestVotes(to, requests).then(
+      this.#context.transport.requestVotes(to, explained, 2 * this.#context.voteWaitMs()).then(
         (replies) => {
-          for (const { group, message } of replies) {
+          for (const { group, message, cause } of replies) {
             open.delete(group);
+            timeline.causeReported(group, cause);
             this.#context.step(group, message);
           }
           failPending();

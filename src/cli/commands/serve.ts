@@ -33,7 +33,7 @@ export function addServeCommand(program: Command, io: CliIo): void {
     )
     .option('--data <dir>', 'data directory; must not be shared with another broker')
     .option('--join', 'join an existing cluster instead of bootstrapping a new one from --peers');
-  addListenerOptions(serveCommand)
+  addTuningOptions(addListenerOptions(serveCommand))
     .option('--tls-dir <dir>', 'enable TLS with the ca.crt, broker.crt and broker.key in this directory')
     .option('--require-tls', 'fail to start if a non-loopback listener would accept plaintext connections')
     .option('--allow-plaintext', 'with --tls-dir, also accept plaintext connections while migrating to TLS')
@@ -72,6 +72,34 @@ export function addServeCommand(program: Command, io: CliIo): void {
       'time to wait after the last broker is upgraded before the cluster raises its feature level (default 600000)',
     )
     .action((flags: Readonly<Record<string, unknown>>, command: Command) => serve(io, flags, command));
+}
+
+function addTuningOptions(command: Command): Command {
+  return command
+    .option(
+      '--heartbeat-timeout-min-ms <ms>',
+      'shortest silence after which a broker is considered failed (default 150)',
+    )
+    .option(
+      '--heartbeat-timeout-max-ms <ms>',
+      'silence after which a broker is considered failed even if all brokers are slow (default 5000)',
+    )
+    .option(
+      '--disk-timeout-min-ms <ms>',
+      'shortest disk stall after which this broker resigns its leaderships (default 500)',
+    )
+    .option(
+      '--disk-timeout-max-ms <ms>',
+      'disk stall after which this broker resigns even if all disks are slow (default 30000)',
+    )
+    .option(
+      '--catch-up-bytes-per-second <n>',
+      'throttle for replication to out-of-sync followers (default 0: unlimited)',
+    )
+    .option(
+      '--memory-pool-bytes <n>',
+      'memory for requests, responses and replication in flight (default 1073741824)',
+    );
 }
 
 function addListenerOptions(command: Command): Command {

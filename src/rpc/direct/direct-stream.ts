@@ -37,6 +37,7 @@ export class DirectStream<In, Out> {
   readonly #options: DirectStreamOptions<In, Out>;
   readonly #writer: MessageWriter;
   #listener: (message: In) => void = () => undefined;
+  #dataListener: () => void = () => undefined;
   #pings: NodeJS.Timeout | undefined;
   #silentPings = 0;
   #receivedBytes = 0;
@@ -61,6 +62,7 @@ export class DirectStream<In, Out> {
       // timeout may be longer than the keepalive timeout.
       this.#pings ??= setInterval(() => this.#ping(), PING_INTERVAL_MS).unref();
       this.#silentPings = 0;
+      this.#dataListener();
       try {
         reader.take(chunk);
       } catch {
@@ -80,6 +82,11 @@ export class DirectStream<In, Out> {
 
   onMessage(listener: (message: In) => void): void {
     this.#listener = listener;
+  }
+
+  /** Registers a listener for every socket read, including reads that do not complete a message. */
+  onData(listener: () => void): void {
+    this.#dataListener = listener;
   }
 
   onClosed(listener: () => void): void {

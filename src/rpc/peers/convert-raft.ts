@@ -15,6 +15,7 @@ import {
   resignationFromWire,
   resignationToWire,
   transferCauseFromWire,
+  voteCauseFromWire,
 } from '../convert-leadership.js';
 import { groupField, indexField, termField } from '../fields.js';
 
@@ -162,8 +163,9 @@ export function appendReplyFromWire(
   };
 }
 
-export function voteRequestToWire({ group, message }: InGroup<VoteRequest>): wire.VoteRequest {
+export function voteRequestToWire({ group, message, cause }: InGroup<VoteRequest>): wire.VoteRequest {
   return {
+    cause: cause && causeToWire(cause),
     groupId: group,
     term: message.term,
     lastLogIndex: message.lastLogIndex,
@@ -181,6 +183,7 @@ export function voteRequestFromWire(
   request: wire.VoteRequest,
 ): InGroup<VoteRequest> {
   return {
+    ...voteCauseFromWire(request.cause),
     group: groupField(request.groupId),
     message: {
       kind: 'voteRequest',
@@ -197,8 +200,9 @@ export function voteRequestFromWire(
   };
 }
 
-export function voteReplyToWire({ group, message }: InGroup<VoteReply>): wire.VoteReply {
+export function voteReplyToWire({ group, message, cause }: InGroup<VoteReply>): wire.VoteReply {
   return {
+    cause: cause && causeToWire(cause),
     groupId: group,
     term: message.term,
     requestedTerm: message.requestedTerm,
@@ -211,6 +215,7 @@ export function voteReplyToWire({ group, message }: InGroup<VoteReply>): wire.Vo
 
 export function voteReplyFromWire(from: BrokerId, to: BrokerId, reply: wire.VoteReply): InGroup<VoteReply> {
   return {
+    ...voteCauseFromWire(reply.cause),
     group: groupField(reply.groupId),
     message: {
       kind: 'voteReply',

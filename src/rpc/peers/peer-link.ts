@@ -63,9 +63,9 @@ export class PeerLink {
       const isAnotherBroker = error.metadata['meant'] !== undefined && this.#addresses.length > 1;
       if (!isAnotherBroker) events.rejectedByPeer(peer, error);
     };
+    const common = { addresses, tls, roundTripMs: () => events.roundTripMs(peer) };
     this.#data = new PeerStream({
-      addresses,
-      tls,
+      ...common,
       dial: dialAppends,
       hello: (): AppendEntriesRequest => ({
         sender: this.#sender,
@@ -85,8 +85,7 @@ export class PeerLink {
       },
     });
     this.#heartbeats = new PeerStream({
-      addresses,
-      tls,
+      ...common,
       dial: (address, security) => new HeartbeatCall(address, security),
       hello: (): HeartbeatRequest => ({ sender: this.#sender, sequence: 0 }),
       admits: ({ sender }) => this.#isPeer(sender),
@@ -96,8 +95,8 @@ export class PeerLink {
       onRenewing: () => {
         events.heartbeatStreamReconnecting(peer);
       },
-      onMessage: ({ confirmedSequence }) => {
-        events.heartbeatConfirmed(peer, confirmedSequence);
+      onMessage: ({ confirmedSequence, load }) => {
+        events.heartbeatConfirmed(peer, confirmedSequence, load);
       },
       onClosed: () => {
         events.heartbeatStreamClosed(peer);
@@ -180,6 +179,7 @@ export class PeerLink {
 
   #handleReplies(response: AppendEntriesResponse): void {
     const self = this.#events.identity.broker;
+    this.#events.dataReceived(this.#peer);
     this.#events.appendRepliesReceived(this.#peer, repliesFromWire(this.#peer, self, response));
   }
 

@@ -70,6 +70,8 @@ interface Closable {
  */
 interface AppendStream extends Closable {
   onMessage(listener: (message: AppendEntriesRequest) => void): void;
+  /** Registers a listener for every socket read. A grpc-js stream reports only complete messages. */
+  onData?(listener: () => void): void;
   onClosed(listener: () => void): void;
   send(message: AppendEntriesResponse, sizeBytes: number): void;
   pause(): void;
@@ -219,6 +221,10 @@ export class PeerService {
     this.#track(stream, () => {
       if (from !== undefined && this.#appendStreams.get(from) === stream) this.#appendStreams.delete(from);
     });
+    const received = (): void => {
+      if (from !== undefined) events.dataReceived(from);
+    };
+    stream.onData?.(received);
     stream.onMessage(({ sender, announcements, ...replication }) => {
       if (from === undefined) {
         from = this.#admit(sender, caller);
@@ -229,6 +235,7 @@ export class PeerService {
         stream.send({ ...repliesToWire([]), sender: senderOf(events.identity, from) }, SMALL_MESSAGE_BYTES);
       }
       const peer = from;
+      if (stream.onData === undefined) received();
       events.appendsReceived(
         peer,
         replicationFromWire(peer, self, replication),
@@ -258,8 +265,9 @@ export class PeerService {
         this.#streams.set(stream, from);
       }
       const introduction = first ? senderOf(events.identity, from) : undefined;
+      events.dataReceived(from);
       const confirmedSequence = events.isConnectedTo(from) ? sequence : 0;
-      stream.send({ sender: introduction, confirmedSequence }, SMALL_MESSAGE_BYTES);
+      stream.send({ sender: introduction, confirmedSequence, load: events.load }, SMALL_MESSAGE_BYTES);
     });
   }
 

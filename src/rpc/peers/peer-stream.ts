@@ -11,12 +11,12 @@
  * in the cluster metadata or in the command-line flags cannot isolate a broker.
  */
 
-import { LIMITS } from '../../broker/base/limits.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import { invariant } from '../../base/invariant.js';
 import type { Tls } from '../../security/tls.js';
 import { fromServiceError } from '../../wire/status.js';
 import { probe } from '../../wire/tcp-probe.js';
+import { streamGraceMs } from '../../broker/base/limits.js';
 
 /**
  * Timeout of the TCP probe that follows a stream failure. A peer that does not accept the connection in this time
@@ -66,6 +66,8 @@ export interface PeerStreamOptions<Req, Res, Call> {
   readonly addresses: readonly string[];
   /** TLS configuration. If omitted, the stream uses plaintext. */
   readonly tls?: Tls | undefined;
+  /** Returns the round-trip time to the peer. The probe timeout and the grace period grow with it. */
+  readonly roundTripMs?: () => number;
   readonly dial: (address: string, tls: Tls | undefined) => Call;
   /** Returns the handshake message, which identifies this broker. */
   readonly hello: () => Req;
@@ -226,11 +228,12 @@ export class PeerStream<Req, Res, Call extends PeerCall<Req, Res>> {
   #probe(error: BellwetherError | undefined): void {
     this.#phase = 'probing';
     this.#graceStartMs = performance.now();
+    const roundTripMs = this.#options.roundTripMs?.() ?? 0;
     const grace = setTimeout(() => {
       this.#endGracePeriod();
-    }, LIMITS.streamGraceMs).unref();
+    }, streamGraceMs(roundTripMs)).unref();
     this.#gracePeriod = { error, grace };
-    this.#cancelProbe = probe(this.#address, PROBE_TIMEOUT_MS, (result) => {
+    this.#cancelProbe = probe(this.#address, Math.max(PROBE_TIMEOUT_MS, 3 * roundTripMs), (result) => {
       if (result !== 'answered') this.#endGracePeriod();
       else {
         this.#options.onRenewing?.();

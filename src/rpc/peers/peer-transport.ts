@@ -154,11 +154,12 @@ export class GrpcPeerTransport implements PeerTransport {
   async requestVotes(
     to: BrokerId,
     requests: readonly InGroup<VoteRequest>[],
+    timeoutMs: number = 2 * LIMITS.voteWaitMs,
   ): Promise<readonly InGroup<VoteReply>[]> {
     const votes = requests.map(voteRequestToWire);
     const response = await this.#call<{ votes: Parameters<typeof voteReplyFromWire>[2][] }>(
       to,
-      2 * LIMITS.voteWaitMs,
+      timeoutMs,
       (client, sender, metadata, options, callback) =>
         client.requestVote({ sender, votes }, metadata, options, callback),
     );

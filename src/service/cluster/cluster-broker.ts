@@ -4,4 +4,7 @@ import type { Broker } from '../../broker/broker.js';
 import type { TopicsBroker } from '../topics/topics-broker.js';
 
 export type ClusterBroker = TopicsBroker &
-  Pick<Broker, 'balancer' | 'disk' | 'failover' | 'features' | 'raftGroup' | 'leadership' | 'readiness'>;
+  Pick<
+    Broker,
+    'balancer' | 'conditions' | 'disk' | 'failover' | 'features' | 'raftGroup' | 'leadership' | 'readiness'
+  >;

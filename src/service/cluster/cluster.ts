@@ -163,6 +163,7 @@ export function describeHealth({
   cluster,
   options,
   disk,
+  conditions,
 }: ClusterBroker): HealthDescription {
   const { causes } = readiness;
   return {
@@ -172,7 +173,11 @@ export function describeHealth({
     version: features.version,
     featureLevel: features.own,
     clusterFeatureLevel: cluster.state.featureLevel,
-    warnings: [...(options.warnings?.() ?? []), ...neverJoined(cluster)],
+    warnings: [
+      ...(options.warnings?.() ?? []),
+      ...neverJoined(cluster),
+      ...[...conditions.degradations.values()].map((text) => `degraded: ${text}`),
+    ],
     diskFreeBytes: Number.isFinite(disk.space.freeBytes) ? disk.space.freeBytes : undefined,
     certificatesEndMs: options.certificateExpiryMs?.(),
   };

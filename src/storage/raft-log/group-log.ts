@@ -195,6 +195,21 @@ export class GroupLog {
     return this.#reader.entries(from, to, bytesMax);
   }
 
+  /** Returns whether the entry can be read without disk I/O. An entry after the end of the log has not been written yet. */
+  isInMemory(index: LogIndex): boolean {
+    return index > this.lastIndex || this.#slots[index - this.#storedLast - 1]?.entry !== undefined;
+  }
+
+  /** Returns the same entries as `entries`, but stops at the first entry that is not in memory. */
+  entriesInMemory(from: LogIndex, to: LogIndex, bytesMax: number): Entry[] {
+    const entries: Entry[] = [];
+    for (const { entry } of from > this.#storedLast ? this.slotsWithin(from, to, bytesMax) : []) {
+      if (entry === undefined) break;
+      entries.push(entry);
+    }
+    return entries;
+  }
+
   /**
    * Asynchronous version of `entries`.
    *

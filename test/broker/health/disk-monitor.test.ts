@@ -2,15 +2,17 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { type DiskSpaceSource, DiskSpace } from '../../../src/broker/health/disk-space.js';
 import {
   CLIENT_WRITE_BYTES_MAX,
-  DISK_STALL_MS,
   DiskMonitor,
-  REPLICA_WRITE_BYTES_MAX,
   WRITE_BACKLOG_POLL_MS,
 } from '../../../src/broker/health/disk-monitor.js';
-import { LIMITS } from '../../../src/broker/base/limits.js';
 import { MiniCluster } from '../mini-cluster.js';
 import { ManualClock } from '../manual-clock.js';
 import { HEARTBEAT_INTERVAL_MS } from '../../../src/broker/peers/liveness.js';
+import { FAILURE_TIMEOUTS_DEFAULT } from '../../../src/broker/base/broker-options.js';
+import { MemoryPool } from '../../../src/base/memory-pool.js';
+
+const DISK_SLOW_MS = 300;
+const DISK_STALL_MS = 500;
 
 const PLENTY: DiskSpaceSource = {
   freeBytes: () => Promise.resolve(Infinity),
@@ -26,11 +28,18 @@ class Rig {
   readonly stalls: number[] = [];
   oldestMs = Infinity;
   bytes = 0;
+  arePeersFaster = true;
   readonly watch = new DiskMonitor(
     this.clock,
-    { oldestMs: () => this.oldestMs, bytes: () => this.bytes },
+    { oldestMs: () => this.oldestMs, bytes: () => this.bytes, lastLatencyMs: () => 0 },
     new DiskSpace(this.clock, PLENTY, 0, () => undefined),
     (pendingMs) => this.stalls.push(pendingMs),
+    {
+      bounds: FAILURE_TIMEOUTS_DEFAULT,
+      budget: new MemoryPool().budgets.journal,
+      timeoutMs: () => 0,
+      arePeerDisksFaster: () => this.arePeersFaster,
+    },
   );
 
   /** Beats for `ms`; the first beat comes after `heldUpMs` too many. */
@@ -63,7 +72,7 @@ describe('writes that pile up before the disk', () => {
   it('hold leaders back until the disk has caught up', async () => {
     const rig = new Rig();
     expect(rig.watch.caughtUp()).toBeUndefined();
-    rig.bytes = REPLICA_WRITE_BYTES_MAX + 1;
+    rig.bytes = CLIENT_WRITE_BYTES_MAX + 1;
     let isCaughtUp = false;
     const caughtUp = rig.watch.caughtUp()?.then(() => {
       isCaughtUp = true;
@@ -83,7 +92,7 @@ describe('a write without an answer of the disk', () => {
     const rig = new Rig();
     rig.beat(600);
     rig.submit();
-    rig.beat(LIMITS.diskSlowMs);
+    rig.beat(DISK_SLOW_MS);
     expect([rig.watch.isSlow, rig.stalls.length]).toEqual([false, 0]);
     rig.beat(60);
     expect([rig.watch.isSlow, rig.stalls.length]).toEqual([true, 0]);
@@ -92,6 +101,28 @@ describe('a write without an answer of the disk', () => {
     rig.oldestMs = Infinity;
     rig.beat(30);
     expect(rig.watch.isSlow).toBe(false);
+  });
+
+  it('is tolerated up to the maximum disk timeout while no peer is faster', () => {
+    const rig = new Rig();
+    rig.arePeersFaster = false;
+    rig.submit();
+    rig.beat(FAILURE_TIMEOUTS_DEFAULT.diskMsMax - DISK_STALL_MS);
+    expect([rig.watch.isSlow, rig.stalls.length]).toEqual([false, 0]);
+    rig.beat(DISK_STALL_MS + HEARTBEAT_INTERVAL_MS);
+    expect([rig.watch.isSlow, rig.stalls.length]).toEqual([true, 1]);
+  });
+
+  it('counts only the time since the peers recovered from a stall of all disks', () => {
+    const rig = new Rig();
+    rig.arePeersFaster = false;
+    rig.submit();
+    rig.beat(2_000);
+    rig.arePeersFaster = true;
+    rig.beat(DISK_SLOW_MS);
+    expect([rig.watch.isSlow, rig.stalls.length]).toEqual([false, 0]);
+    rig.beat(DISK_STALL_MS);
+    expect(rig.stalls).toHaveLength(1);
   });
 
   it('counts anew for each write: many quick ones are no stall', () => {
@@ -108,9 +139,9 @@ describe('a write without an answer of the disk', () => {
     const beat = (): void => rig.beat(HEARTBEAT_INTERVAL_MS, 5_000);
     beat();
     rig.submit();
-    for (let ms = 0; ms < LIMITS.diskSlowMs; ms += HEARTBEAT_INTERVAL_MS) beat();
+    for (let ms = 0; ms < DISK_SLOW_MS; ms += HEARTBEAT_INTERVAL_MS) beat();
     expect([rig.watch.isSlow, rig.stalls.length]).toEqual([false, 0]);
-    for (let ms = LIMITS.diskSlowMs; ms <= DISK_STALL_MS; ms += HEARTBEAT_INTERVAL_MS) beat();
+    for (let ms = DISK_SLOW_MS; ms <= DISK_STALL_MS; ms += HEARTBEAT_INTERVAL_MS) beat();
     expect([rig.watch.isSlow, rig.stalls.length]).toEqual([true, 1]);
   });
 });

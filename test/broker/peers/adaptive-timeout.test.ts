@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { LIMITS } from '../../../src/broker/base/limits.js';
 import { Rig } from '../liveness-rig.js';
 import { HEARTBEAT_INTERVAL_MS, IDLE_HEARTBEAT_INTERVAL_MS } from '../../../src/broker/peers/liveness.js';
 import {
   FALSE_ALARM_FACTOR,
   FALSE_ALARM_HALF_LIFE_MS,
+  GAP_TIMEOUT_MS_MAX,
   HEARTBEAT_TIMEOUT_FACTOR,
-  HEARTBEAT_TIMEOUT_MS_MIN,
   SILENCE_HALF_LIFE_MS,
 } from '../../../src/broker/peers/adaptive-timeout.js';
+import { FAILURE_TIMEOUTS_DEFAULT } from '../../../src/broker/base/broker-options.js';
 
 describe('how long Liveness waits for a silent peer', () => {
   /** Time until the peer is suspected that answers no more. */
@@ -16,7 +16,7 @@ describe('how long Liveness waits for a silent peer', () => {
     const downs = rig.downs.length;
     rig.answers = false;
     const silentMs = rig.clock.monotonicMs();
-    rig.clock.advance(2 * LIMITS.heartbeatTimeoutMsMax);
+    rig.clock.advance(1_000);
     expect(rig.downs).toHaveLength(downs + 1);
     rig.answers = true;
     return rig.downs.at(-1)!.atMs - silentMs;
@@ -66,14 +66,18 @@ describe('how long Liveness waits for a silent peer', () => {
     const stalledMs = 210 + rig.delayMs + 2 * HEARTBEAT_INTERVAL_MS;
     expect(patienceMs(rig)).toBeLessThanOrEqual(FALSE_ALARM_FACTOR * stalledMs + HEARTBEAT_INTERVAL_MS);
     rig.clock.advance(2 * FALSE_ALARM_HALF_LIFE_MS);
-    expect(patienceMs(rig)).toBeLessThanOrEqual(HEARTBEAT_TIMEOUT_MS_MIN + HEARTBEAT_INTERVAL_MS);
+    expect(patienceMs(rig)).toBeLessThanOrEqual(
+      FAILURE_TIMEOUTS_DEFAULT.heartbeatMsMin + HEARTBEAT_INTERVAL_MS,
+    );
   });
 
   it('learns nothing from a peer that was gone for longer than the longest timeout', () => {
     const rig = quiet();
     stall(rig, 5_000);
     expect([rig.up, rig.downs.length]).toEqual([true, 1]);
-    expect(patienceMs(rig)).toBeLessThanOrEqual(HEARTBEAT_TIMEOUT_MS_MIN + HEARTBEAT_INTERVAL_MS);
+    expect(patienceMs(rig)).toBeLessThanOrEqual(
+      FAILURE_TIMEOUTS_DEFAULT.heartbeatMsMin + HEARTBEAT_INTERVAL_MS,
+    );
   });
 
   it('beats half as often for a broker that has nothing to write, and waits for a peer accordingly', () => {
@@ -88,7 +92,7 @@ describe('how long Liveness waits for a silent peer', () => {
     rig.clock.advance(2 * IDLE_HEARTBEAT_INTERVAL_MS);
     expect(beatsIn(10 * IDLE_HEARTBEAT_INTERVAL_MS)).toBe(10);
     expect(rig.downs).toEqual([]);
-    expect(patienceMs(rig)).toBeLessThanOrEqual(LIMITS.heartbeatTimeoutMsMax + IDLE_HEARTBEAT_INTERVAL_MS);
+    expect(patienceMs(rig)).toBeLessThanOrEqual(GAP_TIMEOUT_MS_MAX + IDLE_HEARTBEAT_INTERVAL_MS);
   });
 
   it('learns no more from one that answers all at once what was sent to it meanwhile', () => {
@@ -100,16 +104,20 @@ describe('how long Liveness waits for a silent peer', () => {
     rig.answers = true;
     rig.clock.advance(4 * HEARTBEAT_INTERVAL_MS);
     expect([rig.up, rig.downs.length]).toEqual([true, 1]);
-    expect(patienceMs(rig)).toBeLessThanOrEqual(HEARTBEAT_TIMEOUT_MS_MIN + HEARTBEAT_INTERVAL_MS);
+    expect(patienceMs(rig)).toBeLessThanOrEqual(
+      FAILURE_TIMEOUTS_DEFAULT.heartbeatMsMin + HEARTBEAT_INTERVAL_MS,
+    );
   });
 
   it('forgets a stall in time, and waits no longer than the longest timeout whatever it saw', () => {
     const rig = quiet();
     for (const ms of [60, 120, 210, 300]) stall(rig, ms);
     expect(rig.downs).toEqual([]);
-    expect(patienceMs(rig)).toBeLessThanOrEqual(LIMITS.heartbeatTimeoutMsMax + HEARTBEAT_INTERVAL_MS);
+    expect(patienceMs(rig)).toBeLessThanOrEqual(GAP_TIMEOUT_MS_MAX + HEARTBEAT_INTERVAL_MS);
     rig.clock.advance(4 * SILENCE_HALF_LIFE_MS);
-    expect(patienceMs(rig)).toBeLessThanOrEqual(HEARTBEAT_TIMEOUT_MS_MIN + HEARTBEAT_INTERVAL_MS);
+    expect(patienceMs(rig)).toBeLessThanOrEqual(
+      FAILURE_TIMEOUTS_DEFAULT.heartbeatMsMin + HEARTBEAT_INTERVAL_MS,
+    );
   });
 
   it('does not learn from its own lag, also when an answer is read before the first beat after it', () => {

@@ -1,11 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { LIMITS } from '../../../src/broker/base/limits.js';
 import { Rig } from '../liveness-rig.js';
-import { HEARTBEAT_INTERVAL_MS } from '../../../src/broker/peers/liveness.js';
-import {
-  HEARTBEAT_TIMEOUT_MS_MIN,
-  SILENCE_HALF_LIFE_MS,
-} from '../../../src/broker/peers/adaptive-timeout.js';
+import { HEARTBEAT_INTERVAL_MS, ISOLATED_TIMEOUT_MS } from '../../../src/broker/peers/liveness.js';
+import { GAP_TIMEOUT_MS_MAX, SILENCE_HALF_LIFE_MS } from '../../../src/broker/peers/adaptive-timeout.js';
+import { FAILURE_TIMEOUTS_DEFAULT } from '../../../src/broker/base/broker-options.js';
 
 describe('Liveness', () => {
   it('takes a link for up only when both streams are open and a heartbeat came back', () => {
@@ -71,9 +69,9 @@ describe('Liveness', () => {
       rig.clock.advance(LIMITS.streamGraceMs - 1);
       expect(rig.up).toBe(true);
       rig.liveness.heartbeatStream('n2', stands);
-      rig.clock.advance(HEARTBEAT_TIMEOUT_MS_MIN / 2);
+      rig.clock.advance(FAILURE_TIMEOUTS_DEFAULT.heartbeatMsMin / 2);
       expect(rig.up).toBe(stands);
-      rig.clock.advance(2 * LIMITS.heartbeatTimeoutMsMax);
+      rig.clock.advance(2 * GAP_TIMEOUT_MS_MAX);
       expect(rig.downs).toMatchObject([{ cause: stands ? 'HEARTBEAT_MISSED' : 'CONNECTION_LOST' }]);
     }
   });
@@ -92,27 +90,100 @@ describe('Liveness', () => {
     rig.clock.advance(4 * SILENCE_HALF_LIFE_MS);
     rig.answers = false;
     const silentMs = rig.clock.monotonicMs();
-    rig.clock.advance(2 * LIMITS.heartbeatTimeoutMsMax);
+    rig.clock.advance(2 * GAP_TIMEOUT_MS_MAX);
     const [down] = rig.downs;
     expect(down?.cause).toBe('HEARTBEAT_MISSED');
-    expect(down!.atMs - silentMs).toBeGreaterThan(HEARTBEAT_TIMEOUT_MS_MIN - HEARTBEAT_INTERVAL_MS);
-    expect(down!.atMs - silentMs).toBeLessThanOrEqual(HEARTBEAT_TIMEOUT_MS_MIN + HEARTBEAT_INTERVAL_MS);
+    expect(down!.atMs - silentMs).toBeGreaterThan(
+      FAILURE_TIMEOUTS_DEFAULT.heartbeatMsMin - HEARTBEAT_INTERVAL_MS,
+    );
+    expect(down!.atMs - silentMs).toBeLessThanOrEqual(
+      FAILURE_TIMEOUTS_DEFAULT.heartbeatMsMin + HEARTBEAT_INTERVAL_MS,
+    );
   });
 
-  it('counts a link as down whose answers are older than the timeout, measured from sending', () => {
+  it('keeps a link up whose round-trip time is far above the timeout', () => {
     const rig = new Rig();
-    rig.delayMs = LIMITS.heartbeatTimeoutMsMax + 1;
-    rig.liveness.start();
-    rig.liveness.dataStream('n2', true);
-    rig.liveness.heartbeatStream('n2', true);
-    rig.clock.advance(10 * LIMITS.heartbeatTimeoutMsMax);
-    expect([rig.up, rig.ups]).toEqual([false, []]);
+    rig.delayMs = 1_200;
+    rig.connect().clock.advance(60_000);
+    expect([rig.up, rig.downs]).toEqual([true, []]);
   });
+
+  it('suspects no peer when the round-trip time to all of them rises at once', () => {
+    const rig = new Rig().connect();
+    rig.clock.advance(4 * SILENCE_HALF_LIFE_MS);
+    rig.delayMs = 800;
+    rig.clock.advance(10_000);
+    expect(rig.downs).toEqual([]);
+  });
+
+  it('waits longer when all peers are silent, but not indefinitely', () => {
+    const rig = new Rig().connect();
+    rig.clock.advance(4 * SILENCE_HALF_LIFE_MS);
+    rig.answers = rig.otherAnswers = false;
+    rig.clock.advance(ISOLATED_TIMEOUT_MS - HEARTBEAT_INTERVAL_MS);
+    expect(rig.downs).toEqual([]);
+    rig.clock.advance(2 * HEARTBEAT_INTERVAL_MS);
+    expect(rig.downs).toMatchObject([{ cause: 'HEARTBEAT_MISSED' }]);
+  });
+
+  it('does not suspect the peer that recovers last from a network-wide stall', () => {
+    const rig = new Rig().connect();
+    rig.clock.advance(4 * SILENCE_HALF_LIFE_MS);
+    rig.answers = rig.otherAnswers = false;
+    rig.clock.advance(600);
+    rig.otherAnswers = true;
+    rig.clock.advance(2 * HEARTBEAT_INTERVAL_MS);
+    rig.answers = true;
+    rig.clock.advance(1_000);
+    expect(rig.downs).toEqual([]);
+  });
+
+  it('counts other data as a sign of life, until the acknowledgements are overdue too', () => {
+    const rig = new Rig().connect();
+    rig.clock.advance(4 * SILENCE_HALF_LIFE_MS);
+    rig.answers = false;
+    const startMs = rig.clock.monotonicMs();
+    for (let i = 0; i < 100; i++) {
+      rig.liveness.received('n2');
+      rig.clock.advance(10);
+    }
+    expect(rig.downs.map(({ atMs }) => atMs - startMs)).toEqual([expect.closeTo(300, -2)]);
+  });
+
+  it('ignores the data of a peer that declines heartbeats', () => {
+    const rig = new Rig().connect();
+    rig.clock.advance(4 * SILENCE_HALF_LIFE_MS);
+    rig.answers = false;
+    for (let i = 0; i < 20; i++) {
+      rig.liveness.confirmed('n2', 0);
+      rig.liveness.received('n2');
+      rig.clock.advance(10);
+    }
+    expect(rig.up).toBe(false);
+  });
+
+  it.each([
+    [{ heartbeatMsMin: 900 }, false, 900],
+    [{}, true, LIMITS.loadedTimeoutMs],
+    [{ heartbeatMsMax: 400 }, true, 400],
+  ])(
+    'with bounds %o and heavy load %s, suspects a silent peer after %i ms',
+    (bounds, isLoaded, timeoutMs) => {
+      const rig = new Rig(bounds).connect();
+      rig.workload.wasHeavyLately = isLoaded;
+      rig.clock.advance(1_000);
+      rig.answers = false;
+      rig.clock.advance(timeoutMs - 2 * HEARTBEAT_INTERVAL_MS);
+      expect(rig.up).toBe(true);
+      rig.clock.advance(3 * HEARTBEAT_INTERVAL_MS);
+      expect(rig.up).toBe(false);
+    },
+  );
 
   it('counts a link that carries only one way as down: what is heard of the peer does not matter', () => {
     const rig = new Rig().connect();
     rig.answers = false;
-    rig.clock.advance(2 * LIMITS.heartbeatTimeoutMsMax);
+    rig.clock.advance(2 * GAP_TIMEOUT_MS_MAX);
     rig.liveness.confirmed('n2', 0);
     rig.liveness.confirmed('n2', 1_000_000);
     expect(rig.up).toBe(false);
@@ -145,7 +216,7 @@ describe('Liveness', () => {
     rig.liveness.heartbeatStream('n2', true);
     rig.liveness.confirmed('n2', rig.sent.at(-1)!);
     rig.answers = false;
-    rig.clock.advance(2 * LIMITS.heartbeatTimeoutMsMax);
+    rig.clock.advance(2 * GAP_TIMEOUT_MS_MAX);
     expect(rig.downs.map(({ cause }) => cause)).toContain('HEARTBEAT_MISSED');
   });
 
@@ -155,7 +226,7 @@ describe('Liveness', () => {
       rig.liveness.stop();
     };
     rig.answers = false;
-    rig.clock.advance(2 * LIMITS.heartbeatTimeoutMsMax);
+    rig.clock.advance(2 * GAP_TIMEOUT_MS_MAX);
     expect(rig.downs).toHaveLength(1);
     expect(rig.clock.pendingTimers).toBe(0);
     const sent = rig.sent.length;
@@ -179,7 +250,7 @@ describe('Liveness', () => {
     rig.liveness.dataStream('n2', true);
     rig.liveness.heartbeatStream('n2', true);
     rig.liveness.confirmed('n2', sent);
-    rig.clock.advance(10 * LIMITS.heartbeatTimeoutMsMax);
+    rig.clock.advance(10 * GAP_TIMEOUT_MS_MAX);
     expect([rig.up, rig.liveness.isConnectedTo('n2'), rig.sent.length]).toEqual([false, false, sent]);
     rig.liveness.remove('n2');
     expect(rig.downs).toHaveLength(1);

@@ -45,6 +45,7 @@ beforeAll(async () => {
     identity: { ...identity, broker: 'n1' },
     admit: () => undefined,
     appendsReceived: () => undefined,
+    dataReceived: () => undefined,
     caughtUp: () => undefined,
     votesRequested: () => Promise.resolve([]),
   } as Partial<PeerEvents> as PeerEvents;

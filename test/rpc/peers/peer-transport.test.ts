@@ -86,6 +86,9 @@ class End implements PeerEvents {
   heartbeatStreamClosed = (peer: string) => void this.told.push(`no beats to ${peer}`);
   heartbeatStreamReconnecting = () => undefined;
   heartbeatConfirmed = () => undefined;
+  dataReceived = () => undefined;
+  roundTripMs = () => 0;
+  load = { diskLatencyMs: 0, eventLoopLagMs: 0 };
   rejectedByPeer = (peer: string, { message }: Error) =>
     void this.told.push(`refused by ${peer}: ${message}`);
   appendsReceived = (from: string, appends: readonly unknown[]) => {

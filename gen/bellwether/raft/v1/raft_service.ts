@@ -50,6 +50,7 @@ export interface VoteRequest {
   leadershipTransfer: boolean;
   commitIndex: number;
   commitTerm: number;
+  cause?: LeadershipCause | undefined;
 }
 
 export interface VoteReply {
@@ -60,6 +61,7 @@ export interface VoteReply {
   preVote: boolean;
   commitIndex: number;
   commitTerm: number;
+  cause?: LeadershipCause | undefined;
 }
 
 export interface RequestVoteRequest {
@@ -239,6 +241,12 @@ export interface HeartbeatRequest {
 export interface HeartbeatResponse {
   sender?: Sender | undefined;
   confirmedSequence: number;
+  load?: BrokerLoad | undefined;
+}
+
+export interface BrokerLoad {
+  diskLatencyMs: number;
+  eventLoopLagMs: number;
 }
 
 function createBaseSender(): Sender {
@@ -494,6 +502,7 @@ function createBaseVoteRequest(): VoteRequest {
     leadershipTransfer: false,
     commitIndex: 0,
     commitTerm: 0,
+    cause: undefined,
   };
 }
 
@@ -522,6 +531,9 @@ export const VoteRequest: MessageFns<VoteRequest> = {
     }
     if (message.commitTerm !== 0) {
       writer.uint32(64).int32(message.commitTerm);
+    }
+    if (message.cause !== undefined) {
+      writer.uint32(72).int32(message.cause);
     }
     return writer;
   },
@@ -603,6 +615,14 @@ export const VoteRequest: MessageFns<VoteRequest> = {
             message.commitTerm = reader.int32();
             continue;
           }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.cause = reader.int32() as any;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -628,12 +648,22 @@ export const VoteRequest: MessageFns<VoteRequest> = {
     message.leadershipTransfer = object.leadershipTransfer ?? false;
     message.commitIndex = object.commitIndex ?? 0;
     message.commitTerm = object.commitTerm ?? 0;
+    message.cause = object.cause ?? undefined;
     return message;
   },
 };
 
 function createBaseVoteReply(): VoteReply {
-  return { groupId: 0, term: 0, requestedTerm: 0, granted: false, preVote: false, commitIndex: 0, commitTerm: 0 };
+  return {
+    groupId: 0,
+    term: 0,
+    requestedTerm: 0,
+    granted: false,
+    preVote: false,
+    commitIndex: 0,
+    commitTerm: 0,
+    cause: undefined,
+  };
 }
 
 export const VoteReply: MessageFns<VoteReply> = {
@@ -658,6 +688,9 @@ export const VoteReply: MessageFns<VoteReply> = {
     }
     if (message.commitTerm !== 0) {
       writer.uint32(56).int32(message.commitTerm);
+    }
+    if (message.cause !== undefined) {
+      writer.uint32(64).int32(message.cause);
     }
     return writer;
   },
@@ -731,6 +764,14 @@ export const VoteReply: MessageFns<VoteReply> = {
             message.commitTerm = reader.int32();
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.cause = reader.int32() as any;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -755,6 +796,7 @@ export const VoteReply: MessageFns<VoteReply> = {
     message.preVote = object.preVote ?? false;
     message.commitIndex = object.commitIndex ?? 0;
     message.commitTerm = object.commitTerm ?? 0;
+    message.cause = object.cause ?? undefined;
     return message;
   },
 };
@@ -3095,7 +3137,7 @@ export const HeartbeatRequest: MessageFns<HeartbeatRequest> = {
 };
 
 function createBaseHeartbeatResponse(): HeartbeatResponse {
-  return { sender: undefined, confirmedSequence: 0 };
+  return { sender: undefined, confirmedSequence: 0, load: undefined };
 }
 
 export const HeartbeatResponse: MessageFns<HeartbeatResponse> = {
@@ -3105,6 +3147,9 @@ export const HeartbeatResponse: MessageFns<HeartbeatResponse> = {
     }
     if (message.confirmedSequence !== 0) {
       writer.uint32(16).int64(message.confirmedSequence);
+    }
+    if (message.load !== undefined) {
+      BrokerLoad.encode(message.load, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -3138,6 +3183,14 @@ export const HeartbeatResponse: MessageFns<HeartbeatResponse> = {
             message.confirmedSequence = longToNumber(reader.int64());
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.load = BrokerLoad.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3159,6 +3212,76 @@ export const HeartbeatResponse: MessageFns<HeartbeatResponse> = {
       ? Sender.fromPartial(object.sender)
       : undefined;
     message.confirmedSequence = object.confirmedSequence ?? 0;
+    message.load = (object.load !== undefined && object.load !== null)
+      ? BrokerLoad.fromPartial(object.load)
+      : undefined;
+    return message;
+  },
+};
+
+function createBaseBrokerLoad(): BrokerLoad {
+  return { diskLatencyMs: 0, eventLoopLagMs: 0 };
+}
+
+export const BrokerLoad: MessageFns<BrokerLoad> = {
+  encode(message: BrokerLoad, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.diskLatencyMs !== 0) {
+      writer.uint32(8).uint32(message.diskLatencyMs);
+    }
+    if (message.eventLoopLagMs !== 0) {
+      writer.uint32(16).uint32(message.eventLoopLagMs);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): BrokerLoad {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseBrokerLoad();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.diskLatencyMs = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.eventLoopLagMs = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<BrokerLoad>): BrokerLoad {
+    return BrokerLoad.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<BrokerLoad>): BrokerLoad {
+    const message = createBaseBrokerLoad();
+    message.diskLatencyMs = object.diskLatencyMs ?? 0;
+    message.eventLoopLagMs = object.eventLoopLagMs ?? 0;
     return message;
   },
 };
