@@ -125,7 +125,8 @@ describe('layers', () => {
     const simulator = sources.filter(({ path }) => path.startsWith('sim/')).map(({ path }) => path);
     expect(published.length).toBeGreaterThan(1);
     expect(published.filter((path) => !existsSync(path))).toEqual([]);
-    expect(unreachableFiles(sources, [...published, ...simulator]).join('\n')).toBe('');
+    const workers = ['src/server/decompression-worker.ts'];
+    expect(unreachableFiles(sources, [...published, ...simulator, ...workers]).join('\n')).toBe('');
   });
 
   it('finds a file that nothing reaches, also when such files import each other', () => {

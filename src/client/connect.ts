@@ -17,6 +17,7 @@ import { Session } from './routing/session.js';
 import type { BellwetherClient, ConnectOptions, TlsOptions } from './types/types.js';
 import { Tls } from '../security/tls.js';
 import { watchLeadership } from './calls/watch-leadership.js';
+import { loadZstd } from '../wire/decoders/zstd.js';
 import { useNativeCrc32c } from '../wire/native-crc32c.js';
 
 /**
@@ -42,6 +43,8 @@ export async function connect(options: ConnectOptions): Promise<BellwetherClient
   if (token !== undefined) checkToken(token);
   const tls = options.tls && (await openTls(options.tls));
   useNativeCrc32c();
+  // Batches are decoded synchronously, so the decoder must be loaded in advance.
+  await loadZstd();
   return clientOf(new Session(options.brokers, timeoutMs, { tls, token, onRetry }));
 }
 

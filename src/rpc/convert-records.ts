@@ -9,7 +9,8 @@ import { asOffset } from '../records/offset.js';
 import { denseBatches } from '../records/batch-rewrite.js';
 import { utf8Size } from '../records/utf8.js';
 import { invalid } from '../service/call/fields.js';
-import { readableBatch, decompressBatch } from '../wire/decompress-batch.js';
+import type { DecompressionPolicy } from '../service/records/decompress-batches.js';
+import { CODEC } from '../wire/codecs.js';
 
 /** Encodes the records as one batch. Records without a timestamp get `nowMs`. */
 export function encodeRecords(records: readonly WireRecord[], nowMs: number): Uint8Array {
@@ -44,7 +45,32 @@ interface DecodedRecords<R> {
   readonly nextOffset: number;
 }
 
-/** Decodes records starting at `offset`, limited to `recordsMax` records and `RESPONSE_BYTES_MAX` bytes. */
+/** Selects the batches that must be decompressed for `decodeBatches`. */
+export function recordsPolicy(recordsMax: number): DecompressionPolicy {
+  return { appliesTo: () => true, bytesMax: RESPONSE_BYTES_MAX, recordsMax };
+}
+
+/**
+ * Selects the batches that must be decompressed for `batchesFor`: those that it rewrites, and snappy and LZ4 batches
+ * unless `anyCodec` is set. Clients of the first release support only gzip and zstd.
+ */
+export function batchesPolicy(anyCodec: boolean, recordsMax: number): DecompressionPolicy {
+  return {
+    appliesTo(header, sizeBytes) {
+      if (hasOffsetGaps(header)) return true;
+      if (anyCodec) return false;
+      const { compression } = header;
+      return compression === CODEC.snappy || compression === CODEC.lz4 || sizeBytes > RESPONSE_BYTES_MAX;
+    },
+    bytesMax: RESPONSE_BYTES_MAX,
+    recordsMax,
+  };
+}
+
+/**
+ * Decodes records starting at `offset`, limited to `recordsMax` records and `RESPONSE_BYTES_MAX` bytes. The batches
+ * must have been fetched with `recordsPolicy`.
+ */
 export function decodeBatches(
   batches: readonly Uint8Array[],
   offset: number,
@@ -73,7 +99,7 @@ function recordsFrom(
   let bytes = 0;
   for (const batch of batches) {
     const left = recordsMax - records.length;
-    for (const record of decodeRecordBatch(decompressBatch(batch), asOffset(offset), left)) {
+    for (const record of decodeRecordBatch(batch, asOffset(offset), left)) {
       bytes += sizeOf(record);
       if (bytes > RESPONSE_BYTES_MAX && records.length > 0) return { records, nextOffset };
       records.push(record);
@@ -95,11 +121,12 @@ function sizeOf({ key, value, headers }: StoredRecord): number {
 }
 
 /**
- * Returns the batches that cover the offsets from `offset` to `endOffset`.
+ * Returns the batches that cover the offsets from `offset` to `endOffset`. The batches must have been fetched
+ * with `batchesPolicy`.
  *
  * Compacted batches are rewritten so that the offsets within each returned batch are contiguous. Unless `anyCodec`
- * is set, snappy and LZ4 batches are decompressed and the result is limited to `RESPONSE_BYTES_MAX`. If the first
- * batch exceeds that limit, only the records that fit are returned.
+ * is set, the result is limited to `RESPONSE_BYTES_MAX`. If the first batch exceeds that limit, only the records that
+ * fit are returned.
  */
 export function batchesFor(
   batches: readonly Uint8Array[],
@@ -110,11 +137,10 @@ export function batchesFor(
   const recordBatches: Uint8Array[] = [];
   let nextOffset = offset;
   let bytes = 0;
-  for (const stored of batches) {
+  for (const batch of batches) {
     if (nextOffset >= endOffset) break;
-    const header = readBatchHeader(stored);
+    const header = readBatchHeader(batch);
     const isWhole = !hasOffsetGaps(header);
-    const batch = anyCodec || !isWhole ? stored : readableBatch(stored);
     bytes += batch.length;
     const exceedsLimit = bytes > RESPONSE_BYTES_MAX && !(anyCodec && isWhole);
     if (exceedsLimit && recordBatches.length > 0) break;
@@ -123,7 +149,7 @@ export function batchesFor(
       nextOffset = endOffsetOf(header);
       continue;
     }
-    const found = recordsFrom([stored], offset, Infinity);
+    const found = recordsFrom([batch], offset, Infinity);
     const dense = denseBatches(found.records, header.leaderEpoch);
     bytes += dense.reduce((sum, { length }) => sum + length, -batch.length);
     if (bytes > RESPONSE_BYTES_MAX && recordBatches.length > 0) break;

@@ -26,7 +26,7 @@ import { createService, type Service } from '../service/service.js';
 import { packageVersion } from '../base/version.js';
 import { useNativeCrc32c } from '../wire/native-crc32c.js';
 import { consoleOf } from './broker-console.js';
-import { compress, decompress } from './decompress.js';
+import { compress, Decompressor } from './decompress.js';
 import {
   type Closers,
   type HttpListener,
@@ -128,6 +128,8 @@ export async function bindBroker(options: StartOptions): Promise<BoundBroker> {
       log('warn', text);
     };
     const shared = { memory: new MemoryPool(config.memoryPoolBytes), tasks: new TaskScheduler(systemClock) };
+    const decompressor = new Decompressor({ ...shared, onWarning });
+    closers.push(() => decompressor.close());
     const listening = { closers, tls, onWarning, onInternalError, ...shared };
     const http =
       config.httpListen === undefined ? undefined : await openHttpListener(config.httpListen, listening);
@@ -145,7 +147,19 @@ export async function bindBroker(options: StartOptions): Promise<BoundBroker> {
     const { broker, clientState, start } = assemble(
       options,
       storage,
-      { peers, clients, advertised, kafka, outside, http, metrics, onInternalError, tls, ...shared },
+      {
+        peers,
+        clients,
+        advertised,
+        kafka,
+        outside,
+        http,
+        metrics,
+        onInternalError,
+        tls,
+        decompressor,
+        ...shared,
+      },
       close,
     );
     await outside.open(broker, clientState, config, listening);
@@ -197,6 +211,7 @@ interface BoundListeners {
   readonly metrics: BrokerMetrics;
   readonly memory: MemoryPool;
   readonly tasks: TaskScheduler;
+  readonly decompressor: Decompressor;
   readonly onInternalError: (error: unknown) => void;
 }
 
@@ -322,6 +337,7 @@ function sharedDependencies({
   metrics,
   memory,
   tasks,
+  decompressor: { decompress },
 }: BoundListeners): Pick<BrokerDependencies, 'metrics' | 'memory' | 'tasks' | 'decompress' | 'compress'> {
   return { metrics, memory, tasks, decompress, compress };
 }

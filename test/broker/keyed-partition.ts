@@ -11,11 +11,13 @@ import { encodeRecordBatch } from '../../src/records/batch-encode.js';
 import { endOffsetOf, readBatchHeader, stampBatch } from '../../src/records/batch-header.js';
 import type { StoredRecord } from '../../src/records/log-record.js';
 import { asOffset } from '../../src/records/offset.js';
-import { compress, decompress } from '../../src/server/decompress.js';
+import { compress } from '../../src/server/decompress.js';
 import type { GroupLog } from '../../src/storage/raft-log/group-log.js';
 import type { Journal } from '../../src/storage/journal/journal.js';
-import { decompressBatch } from '../../src/wire/decompress-batch.js';
+import { recordsPolicy } from '../../src/rpc/convert-records.js';
+import { decompressFetched } from '../../src/service/records/decompress-batches.js';
 import { gzipBatch } from '../records/compressed-batch.js';
+import { decompress } from '../server/test-decompressor.js';
 import { type FaultyDisk, settle } from '../storage/faulty-file-system.js';
 import { GroupWriter, openJournal } from '../storage/journal-harness.js';
 
@@ -165,8 +167,12 @@ export class KeyedPartition {
       const first = partition.indexOfOffset(offset);
       if (first === undefined) throw new Error(`offset ${offset} is nowhere`);
       const batches = await readBatches(log, { first, last: log.lastIndex, offset, bytesMax: 2_000 });
-      for (const batch of batches) {
-        found.push(...decodeRecordBatch(decompressBatch(batch), offset));
+      const fetched = { batches, highWatermark: offset, logStartOffset: offset };
+      const plain = await decompressFetched({ decompress }, fetched, {
+        decompression: recordsPolicy(Infinity),
+      });
+      for (const batch of plain.batches) {
+        found.push(...decodeRecordBatch(batch, offset));
         offset = endOffsetOf(readBatchHeader(batch));
       }
     }

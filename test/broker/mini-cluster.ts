@@ -15,7 +15,7 @@ import type { RaftTuning } from '../../src/raft/config.js';
 import { asLogIndex, type BrokerId, ENTRY_KIND, type RaftGroupId } from '../../src/raft/types.js';
 import { decodeRecordBatch } from '../../src/records/batch-decode.js';
 import { encodeRecordBatch } from '../../src/records/batch-encode.js';
-import { decompress } from '../../src/server/decompress.js';
+import { decompress } from '../server/test-decompressor.js';
 import { Journal } from '../../src/storage/journal/journal.js';
 import { FaultyDisk } from '../storage/faulty-file-system.js';
 import { ManualClock } from './manual-clock.js';

@@ -22,6 +22,7 @@ export const SUBDIRECTORY_ORDER: Readonly<Record<string, readonly string[]>> = {
     'peers',
     '.',
   ],
+  'src/wire': ['decoders', '.'],
   'src/storage': ['fs', 'format', 'segments', 'space', 'raft-log', 'journal', '.'],
   'src/service': ['admission', 'call', 'topics', 'records', 'groups', 'cluster', 'auth', '.'],
   'src/client': [

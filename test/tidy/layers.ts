@@ -98,7 +98,7 @@ const SHARED = ['src/base/', 'src/errors/'];
 
 /** Single files that need a package that their folder must not use, each with the reason. */
 const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
-  // The only native package. It is optional.
+  // An optional native package.
   'src/base/native-crc.ts': ['node:module', '@node-rs/crc32'],
   // Reads package.json.
   'src/base/version.ts': ['node:fs'],
@@ -113,9 +113,10 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   // Many seeds at once; what runs inside a simulated cluster sees no thread.
   'sim/runner/pool.ts': ['node:worker_threads'],
   // Clients and brokers both open compressed batches.
-  'src/wire/codecs.ts': ['node:timers/promises', 'node:util', 'node:zlib'],
-  // Two of its packages have no types, and are loaded by `require`.
-  'src/wire/stepped-codecs.ts': ['node:module', 'fzstd'],
+  'src/wire/codecs.ts': ['node:util', 'node:zlib'],
+  'src/wire/decoders/zstd.ts': ['zstddec'],
+  // Loads the optional native decoders.
+  'src/wire/decoders/accelerators.ts': ['node:module'],
   'src/wire/tcp-probe.ts': ['node:net'],
 };
 

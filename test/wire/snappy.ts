@@ -2,9 +2,9 @@
 import { createRequire } from 'node:module';
 
 interface Snappy {
-  compress(bytes: Buffer): Buffer;
+  compressSync(bytes: Buffer): Buffer;
 }
 
-const snappy = createRequire(import.meta.url)('snappyjs') as Snappy;
+const snappy = createRequire(import.meta.url)('snappy') as Snappy;
 
-export const compress = (bytes: Buffer): Buffer => snappy.compress(bytes);
+export const compress = (bytes: Buffer): Buffer => snappy.compressSync(bytes);

@@ -11,7 +11,7 @@ import type { Clock } from './clock.js';
 import type { ExternalAddresses, PeerTransport } from './peer-port.js';
 import type { Raft } from '../../raft/raft.js';
 import type { MemoryPool } from '../../base/memory-pool.js';
-import type { TaskScheduler } from '../../base/task-scheduler.js';
+import type { Priority, TaskScheduler } from '../../base/task-scheduler.js';
 
 export interface BrokerOptions extends FeatureLevelOptions {
   readonly id: BrokerId;
@@ -73,12 +73,27 @@ export interface BrokerOptions extends FeatureLevelOptions {
   readonly certificateExpiryMs?: (() => number | undefined) | undefined;
 }
 
+export interface DecompressOptions {
+  /** Use `produce` for a new batch, to reject data that Kafka consumers cannot read. Defaults to `stored`. */
+  readonly rules?: 'produce' | 'stored';
+  /** Priority and flow of the work on the event loop. The priority defaults to `client`. */
+  readonly priority?: Priority;
+  readonly flow?: unknown;
+  /** Called when the batch leaves a queue. It can throw to cancel the decompression. */
+  readonly checkCancelled?: () => void;
+}
+
 /**
  * Decompresses the records of a batch. Resolves with undefined if the codec is not available.
  *
- * @throws BellwetherError CORRUPT_RECORD_BATCH, RECORD_BATCH_TOO_LARGE
+ * @throws BellwetherError CORRUPT_RECORD_BATCH or RECORD_BATCH_TOO_LARGE if the batch is unreadable. Other errors,
+ * such as SHUTTING_DOWN, say nothing about the batch.
  */
-export type Decompress = (records: Uint8Array, compression: number) => Promise<Uint8Array | undefined>;
+export type Decompress = (
+  records: Uint8Array,
+  compression: number,
+  options?: DecompressOptions,
+) => Promise<Uint8Array | undefined>;
 
 /**
  * Compresses the records of a batch. The returned `compression` is the codec ID to store in the batch attributes.

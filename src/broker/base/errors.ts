@@ -266,3 +266,9 @@ export function checkFeatureLevel(activeLevel: number, needed: number, purpose: 
     { metadata: { feature_level: String(activeLevel), needed: String(needed) } },
   );
 }
+
+/** Returns whether a decompression failed because of the batch's contents, so that a retry would fail too. */
+export function isUnreadableBatch(error: unknown): boolean {
+  if (!(error instanceof BellwetherError)) return false;
+  return error.reason === 'CORRUPT_RECORD_BATCH' || error.reason === 'RECORD_BATCH_TOO_LARGE';
+}

@@ -7,7 +7,6 @@
  * split into small chunks with a pause after each chunk.
  */
 
-import { BellwetherError } from '../../errors/bellwether-error.js';
 import { isNeeded, isNeededEmpty } from '../../log/needed-entries.js';
 import type { PartitionLog } from '../../log/partition-log.js';
 import type { TopicConfig } from '../../cluster/topic-config.js';
@@ -25,6 +24,7 @@ import type { Segment } from '../../storage/format/segment.js';
 import type { SegmentRewrite } from '../../storage/raft-log/segment-rewrite.js';
 import type { EntryRange } from '../../storage/segments/stored-log.js';
 import type { Compress, Decompress } from '../base/broker-options.js';
+import { isUnreadableBatch } from '../base/errors.js';
 import { type CleaningPlan, retainsTombstones, groupSegments } from './cleaning-plan.js';
 import { OffsetMap } from './offset-map.js';
 import type { RaftGroup } from '../multiraft/raft-group.js';
@@ -250,13 +250,15 @@ export class CleaningPass {
     try {
       const body = payload.subarray(BATCH_HEADER_BYTES);
       const records =
-        header.compression === 0 ? body : await this.#tools.decompress(body, header.compression);
+        header.compression === 0
+          ? body
+          : await this.#tools.decompress(body, header.compression, { priority: 'maintenance' });
       if (records === undefined) return undefined;
       if (header.compression !== 0) await this.#each(records, header, () => undefined);
       await this.#each(records, header, visit);
       return records;
     } catch (error) {
-      if (error instanceof MalformedBytesError || error instanceof BellwetherError) return undefined;
+      if (error instanceof MalformedBytesError || isUnreadableBatch(error)) return undefined;
       throw error;
     }
   }

@@ -1,5 +1,4 @@
 /** Reads a partition's committed record batches by offset or by timestamp. */
-import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { PartitionLog } from '../../log/partition-log.js';
 import { asLogIndex, ENTRY_KIND, type LogIndex } from '../../raft/types.js';
 import { BATCH_HEADER_BYTES, endOffsetOf, readBatchHeader } from '../../records/batch-header.js';
@@ -13,6 +12,7 @@ import { MalformedBytesError } from '../../records/byte-cursor.js';
 import { asOffset, type Offset } from '../../records/offset.js';
 import type { GroupLog } from '../../storage/raft-log/group-log.js';
 import type { Decompress } from '../base/broker-options.js';
+import { isUnreadableBatch } from '../base/errors.js';
 
 /**
  * Number of bytes to read at a time in a timestamp search. One read usually covers the range between two adjacent
@@ -94,7 +94,7 @@ async function firstIn(
     return records === undefined ? found : firstDecompressedAtTime(batch, records, from, timestampMs);
   } catch (error) {
     // The first release did not validate compressed batches, so this batch may contain arbitrary bytes.
-    if (error instanceof BellwetherError || error instanceof MalformedBytesError) return found;
+    if (error instanceof MalformedBytesError || isUnreadableBatch(error)) return found;
     throw error;
   }
 }

@@ -1,6 +1,7 @@
 /** Compresses and decompresses record batches for the SDK, and converts codec failures to `BellwetherError`. */
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { CODEC, codecOf, DECOMPRESSED_BYTES_MAX } from '../../wire/codecs.js';
+import { DecoderUnavailableError } from '../../wire/decoders/decoder.js';
 import { checkedChoice } from '../base/checked-option.js';
 import type { Compression } from '../types/producer.js';
 
@@ -27,17 +28,19 @@ export function compressorFor(name: Compression): Compressor | undefined {
 /**
  * Decompresses the records of a batch.
  *
- * @throws BellwetherError UNSUPPORTED_RECORD_BATCH if the codec is unknown.
+ * @throws BellwetherError UNSUPPORTED_RECORD_BATCH if the codec is unknown or its decoder cannot be loaded.
  * @throws BellwetherError CORRUPT_RECORD_BATCH if the data is corrupt or decompresses to more than 64 MiB.
  */
 export function decompressed(body: Uint8Array, compression: number): Uint8Array {
   const codec = codecOf(compression);
   if (codec === undefined) throw unknownCodec(compression);
   try {
-    return codec.decompressSync(body, { maxOutputLength: DECOMPRESSED_BYTES_MAX });
+    return codec.decompress(body, { rules: 'stored', bytesMax: DECOMPRESSED_BYTES_MAX });
   } catch (cause) {
     const problem = cause instanceof Error ? cause.message : String(cause);
-    throw new BellwetherError('CORRUPT_RECORD_BATCH', `the record batch cannot be decompressed: ${problem}`, {
+    const reason =
+      cause instanceof DecoderUnavailableError ? 'UNSUPPORTED_RECORD_BATCH' : 'CORRUPT_RECORD_BATCH';
+    throw new BellwetherError(reason, `the record batch cannot be decompressed: ${problem}`, {
       metadata: { problem },
       cause,
     });

@@ -11,9 +11,10 @@ import {
 import type { ConsumeRequest as ServiceRequest } from '../../service/records/consume.js';
 import { invalid } from '../../service/call/fields.js';
 import type { Service } from '../../service/service.js';
+import { LIMITS } from '../../broker/base/limits.js';
 import type { Fetched } from '../../broker/partition/partition-host.js';
 import type { ResponseStream } from '../adapt-stream.js';
-import { batchesFor, decodeBatches } from '../convert-records.js';
+import { batchesFor, batchesPolicy, decodeBatches, recordsPolicy } from '../convert-records.js';
 import { formatField, undefinedIfDefault } from '../fields.js';
 import { FETCH_RECORDS_MAX } from '../../base/limits.js';
 
@@ -26,8 +27,8 @@ export async function serveConsume(
   request: ConsumeRequest,
   stream: ResponseStream<ConsumeResponse>,
 ): Promise<void> {
-  const responseOf =
-    formatField(request.format) === FetchFormat.RECORD_BATCHES ? batches(request.anyCodec) : records;
+  const returnsBatches = formatField(request.format) === FetchFormat.RECORD_BATCHES;
+  const responseOf = returnsBatches ? batches(request.anyCodec) : records;
   const sink = {
     get isClosed() {
       return stream.isClosed;
@@ -37,7 +38,10 @@ export async function serveConsume(
     },
     send(fetched: Fetched, offset: number, endOffset: number, topicId = ''): number {
       const response = { ...responseOf(fetched, offset, endOffset), topicId };
-      const bytes = fetched.batches.reduce((sum, batch) => sum + batch.length, ENVELOPE_BYTES);
+      const bytes = Math.min(
+        LIMITS.fetchBytesMax,
+        fetched.batches.reduce((sum, batch) => sum + batch.length, ENVELOPE_BYTES),
+      );
       stream.send(response, bytes);
       return response.nextOffset;
     },
@@ -58,6 +62,9 @@ export async function serveConsume(
       untilEnd,
       bytesMax: undefinedIfDefault(maxBytes),
       allowFollower,
+      decompression: returnsBatches
+        ? batchesPolicy(request.anyCodec, Infinity)
+        : recordsPolicy(FETCH_RECORDS_MAX),
       sink,
     },
     { timeoutMs: Infinity },

@@ -21,7 +21,13 @@ import { decodeProduceStreamRequest, encodeProduceStreamResponse } from '../../w
 import { adaptBidi } from '../adapt-bidi.js';
 import { adaptServerStream } from '../adapt-stream.js';
 import { type AdapterOptions, adaptUnary, type ServiceHandlers } from '../adapt.js';
-import { batchesFor, decodeBatches, encodeRecords } from '../convert-records.js';
+import {
+  batchesFor,
+  batchesPolicy,
+  decodeBatches,
+  encodeRecords,
+  recordsPolicy,
+} from '../convert-records.js';
 import { acksField, formatField, undefinedIfDefault } from '../fields.js';
 import { serveConsume } from './consume.js';
 import { type ProduceCall, serveProduceStream } from './produce-stream.js';
@@ -68,6 +74,9 @@ export function logHandlers(service: Service, options: AdapterOptions): ServiceH
         bytesMax: undefinedIfDefault(maxBytes),
         waitMs,
         allowFollower,
+        decompression: returnsBatches
+          ? batchesPolicy(request.anyCodec, recordsMax ?? Infinity)
+          : recordsPolicy(recordsMax ?? FETCH_RECORDS_DEFAULT),
       };
       for (let from = offset; ;) {
         const fetched = await service.fetch(caller, { ...fetchOptions, offset: from }, call);

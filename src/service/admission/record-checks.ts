@@ -46,7 +46,7 @@ export class RecordChecks {
   ): Promise<number> | undefined {
     const before = this.#last.get(group);
     if (before === undefined && accepted.header.compression === 0) return undefined;
-    const validate = (): Promise<number> => this.#validate(batch, accepted, deadlineMs);
+    const validate = (): Promise<number> => this.#validate(group, batch, accepted, deadlineMs);
     const validated = before === undefined ? validate() : before.then(validate);
     const settled = (): void => {
       if (this.#last.get(group) === last) this.#last.delete(group);
@@ -56,11 +56,20 @@ export class RecordChecks {
     return validated;
   }
 
-  async #validate(batch: Uint8Array, accepted: AcceptedBatch, deadlineMs: number): Promise<number> {
+  async #validate(
+    group: RaftGroupId,
+    batch: Uint8Array,
+    accepted: AcceptedBatch,
+    deadlineMs: number,
+  ): Promise<number> {
     const { header, maxTimestampMs } = accepted;
-    if (this.#clock.monotonicMs() >= deadlineMs) throw validationTimeout();
+    const checkCancelled = (): void => {
+      if (this.#clock.monotonicMs() >= deadlineMs) throw validationTimeout();
+    };
+    checkCancelled();
     if (header.compression === 0) return maxTimestampMs;
-    const records = await this.#decompress(batch.subarray(BATCH_HEADER_BYTES), header.compression);
+    const options = { rules: 'produce', flow: group, checkCancelled } as const;
+    const records = await this.#decompress(batch.subarray(BATCH_HEADER_BYTES), header.compression, options);
     if (records === undefined) return maxTimestampMs;
     const verdict = validateRecords(records, header, 0, accepted.needsKeys);
     if (!verdict.ok) throw invalidBatchError(verdict);
@@ -70,7 +79,7 @@ export class RecordChecks {
 
 function validationTimeout(): BellwetherError {
   const message =
-    'the request timed out while waiting for the broker to validate earlier compressed batches for the partition';
+    'the request timed out while waiting for the broker to validate earlier compressed batches; the batch was not written, so it can be retried';
   return new BellwetherError('REQUEST_TIMEOUT', message);
 }
 

@@ -17,6 +17,7 @@ import { assignmentOf, confirmedReplica } from '../call/leader-replica.js';
 import type { Call, PartitionRef } from '../call/operation.js';
 import { LIMITS } from '../../broker/base/limits.js';
 import type { Fetched, PartitionHost } from '../../broker/partition/partition-host.js';
+import { decompressFetched, type DecompressionPolicy } from './decompress-batches.js';
 import type { RecordsBroker } from './records-broker.js';
 
 export interface ConsumeRequest extends PartitionRef {
@@ -32,6 +33,8 @@ export interface ConsumeRequest extends PartitionRef {
   /** Maximum bytes per response message. Defaults to 1 MiB. */
   readonly bytesMax?: number | undefined;
   readonly allowFollower: boolean;
+  /** Selects batches to decompress. By default, batches are returned as stored. */
+  readonly decompression?: DecompressionPolicy;
   readonly sink: ConsumeSink;
 }
 
@@ -182,7 +185,8 @@ class Reader implements ClientStream {
       budget.completeRead(this, bytes);
       this.#broker.metrics.topics.recordFetch(this.#request.topic, bytes);
       this.#access.throttle.record('read', bytes);
-      if (fetched.batches.length > 0) offset = sink.send(fetched, offset, end);
+      if (fetched.batches.length > 0)
+        offset = sink.send(await decompressFetched(this.#broker, fetched, this.#request), offset, end);
       else await this.#waitForRecords(replica, offset);
     }
   }

@@ -30,6 +30,7 @@ import type { Call, PartitionRef } from '../call/operation.js';
 import { configOf } from '../topics/topics.js';
 import { BATCH_BYTES_MAX, BATCH_RECORDS_MAX } from '../../base/limits.js';
 import type { ClientState } from '../admission/client-state.js';
+import { decompressFetched, type DecompressionPolicy } from './decompress-batches.js';
 import type { RecordsBroker } from './records-broker.js';
 
 /** Maximum wait time of a long-polling fetch. */
@@ -210,6 +211,8 @@ export interface FetchRequest extends PartitionRef {
   /** Maximum time to wait if no record is available at `offset`. */
   readonly waitMs: number;
   readonly allowFollower: boolean;
+  /** Selects batches to decompress. By default, batches are returned as stored. */
+  readonly decompression?: DecompressionPolicy;
 }
 
 /** A fetch result and the ID of the topic that it was read from. */
@@ -265,7 +268,7 @@ export async function fetch(
   lease.retain(mayGrow ? LIMITS.fetchBytesMax : bytes, call.onDelivered);
   broker.metrics.topics.recordFetch(request.topic, bytes);
   throttle.record('read', bytes);
-  return { ...fetched, topicId };
+  return { ...(await decompressFetched(broker, fetched, request)), topicId };
 }
 
 function fetchBudgetTimeout({ id }: RecordsBroker): BellwetherError {

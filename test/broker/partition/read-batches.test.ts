@@ -9,7 +9,7 @@ import { asLogIndex } from '../../../src/raft/types.js';
 import { encodeRecordBatch } from '../../../src/records/batch-encode.js';
 import { readBatchHeader } from '../../../src/records/batch-header.js';
 import { asOffset } from '../../../src/records/offset.js';
-import { decompress } from '../../../src/server/decompress.js';
+import { decompress } from '../../server/test-decompressor.js';
 import { batch, noop } from '../../log/entries.js';
 import { gzipBatch, recordsAt } from '../../records/compressed-batch.js';
 import { FaultyDisk, settle } from '../../storage/faulty-file-system.js';
@@ -105,5 +105,10 @@ describe('a time in a compressed batch', () => {
     const refused = () => Promise.reject(new BellwetherError('CORRUPT_RECORD_BATCH', 'no gzip'));
     expect(await firstAt(gzipBatch(records), refused)).toEqual(first);
     expect(await firstAt(gzipBatch(records, encodeRecordBatch(one).subarray(61)))).toEqual(first);
+  });
+
+  it('is not approximated after a failure that is unrelated to the batch', async () => {
+    const error = new BellwetherError('SHUTTING_DOWN', 'the broker is shutting down');
+    await expect(firstAt(gzipBatch(records), () => Promise.reject(error))).rejects.toBe(error);
   });
 });
