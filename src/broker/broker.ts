@@ -270,6 +270,7 @@ export class Broker {
   #newGroupEvents(): RaftGroupEvents {
     return new RaftGroupEvents({
       clock: this.clock,
+      tasks: this.tasks,
       table: this.table,
       workload: this.#workload,
       liveness: this.liveness,

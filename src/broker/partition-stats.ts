@@ -3,10 +3,11 @@
  * partitions. Local statistics include replica counts, log sizes and consumer lag. The statistics are exported as
  * metrics, and indicate when the local replicas have caught up after a restart.
  *
- * The collector repeatedly scans all partitions in the background, so reading the statistics never blocks. Each
- * event loop iteration scans a bounded number of partitions.
+ * The collector repeatedly scans all partitions in the background, so reading the statistics never blocks. The
+ * scan runs as a maintenance task of the `TaskScheduler`.
  */
 
+import { TaskSteps } from '../base/task-steps.js';
 import type { PartitionAssignment } from '../cluster/cluster-types.js';
 import { desiredReplicas } from '../cluster/desired.js';
 import { effectiveTopicConfig } from '../cluster/topic-config.js';
@@ -17,10 +18,6 @@ import { CLUSTER_GROUP } from './metadata/cluster-host.js';
 import type { PartitionHost } from './partition/partition-host.js';
 import type { UnreadyReason } from './health/readiness.js';
 
-/** Maximum number of partitions and committed offsets to scan in one event loop iteration. */
-const SCAN_BATCH_SIZE = 512;
-/** Delay between consecutive batches within one scan. */
-const SCAN_BATCH_DELAY_MS = 20;
 /** Delay between scans. */
 export const STATS_SCAN_INTERVAL_MS = 2_000;
 /** Delay between scans while the broker's replicas are catching up after startup. */
@@ -122,7 +119,7 @@ export class PartitionStatsCollector {
   readonly #startedMs: number;
   readonly #catchUpMsMax: number;
   #counts = new PartitionStats();
-  #scan: Iterator<void> | undefined;
+  #isStopped = false;
   #hasCaughtUp = false;
   #cancel: (() => void) | undefined;
 
@@ -138,6 +135,7 @@ export class PartitionStatsCollector {
   }
 
   stop(): void {
+    this.#isStopped = true;
     this.#cancel?.();
   }
 
@@ -167,26 +165,24 @@ export class PartitionStatsCollector {
   }
 
   #arm(delayMs: number): void {
-    this.#cancel = this.#broker.clock.schedule(delayMs, () => {
-      this.#arm(this.#scanBatch() ? this.#intervalMs : SCAN_BATCH_DELAY_MS);
-    });
+    this.#cancel = this.#broker.clock.schedule(delayMs, () => void this.#scan());
   }
 
   get #intervalMs(): number {
     return this.#hasCaughtUp ? STATS_SCAN_INTERVAL_MS : STARTUP_SCAN_INTERVAL_MS;
   }
 
-  /** Scans the next batch of partitions. Returns true if the scan is complete. */
-  #scanBatch(): boolean {
-    this.#scan ??= this.#count();
-    for (let scanned = 0; scanned < SCAN_BATCH_SIZE; scanned++) {
-      if (this.#scan.next().done !== true) continue;
-      this.#scan = undefined;
-      return true;
-    }
-    return false;
+  async #scan(): Promise<void> {
+    const steps = new TaskSteps(this.#broker);
+    const items = this.#count();
+    do {
+      if (steps.isDue()) await steps.next();
+      if (this.#isStopped) return;
+    } while (items.next().done !== true);
+    this.#arm(this.#intervalMs);
   }
 
+  /** Yields after each partition and after each committed offset. */
   *#count(): Generator<void> {
     const { cluster, clock, id, table, metrics } = this.#broker;
     const { state } = cluster;

@@ -4,6 +4,7 @@
  * group's pending events are delivered before its next message or request.
  */
 
+import type { TaskScheduler } from '../base/task-scheduler.js';
 import type { BrokerId, RaftGroupId } from '../raft/types.js';
 import type { Announcer } from './leadership/announcer.js';
 import type { Balancer } from './leadership/balancer.js';
@@ -32,7 +33,6 @@ const IDLE_GROUPS_THROTTLE: ThrottleConfig = {
   burstMax: 0,
   unsettledMax: 40,
   intervalMs: 40,
-  timeSliceMs: 50,
   isBackground: true,
 };
 /**
@@ -43,6 +43,7 @@ const ACTIVE_GROUP_WINDOW_MS = 60_000;
 
 export interface GroupEventsContext {
   readonly clock: Clock;
+  readonly tasks: TaskScheduler;
   readonly table: LeaderTable;
   readonly liveness: Liveness;
   readonly leadership: Leadership;
@@ -76,9 +77,10 @@ export class RaftGroupEvents {
 
   constructor(context: GroupEventsContext) {
     this.#context = context;
-    const { clock, workload } = context;
+    const { clock, tasks, workload } = context;
     const defaults: ThrottledGroupsContext = {
       clock,
+      tasks,
       workload,
       processGroup: (id: RaftGroupId) => this.#deliverAndTick(id),
       isSettled: () => true,

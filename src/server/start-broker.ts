@@ -133,7 +133,7 @@ export async function bindBroker(options: StartOptions): Promise<BoundBroker> {
     const listening = { closers, tls, onWarning, onInternalError, ...shared };
     const http =
       config.httpListen === undefined ? undefined : await openHttpListener(config.httpListen, listening);
-    const storage = await openStorage(options, closers, metrics);
+    const storage = await openStorage(options, closers, metrics, shared.tasks);
     const peers = await openPeerListener(config.peerListen, listening);
     const kafka =
       config.kafkaListen === undefined ? undefined : await openKafkaListener(config.kafkaListen, listening);

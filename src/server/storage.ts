@@ -1,6 +1,8 @@
 /** Opens a broker's on-disk state: the data directory and its journal. */
 
 import { randomUUID } from 'node:crypto';
+import type { TaskScheduler } from '../base/task-scheduler.js';
+import { systemClock } from '../broker/base/clock.js';
 import { FORMAT_CHECKS } from '../broker/base/format-checks.js';
 import type { BrokerConfig } from './broker-config.js';
 import type { BrokerMetrics } from '../metrics/broker-metrics.js';
@@ -65,6 +67,7 @@ export async function openStorage(
   options: StorageOptions,
   closers: Closers,
   { journalWrites, journalBytes }: BrokerMetrics,
+  tasks: TaskScheduler,
 ): Promise<Storage> {
   const { config, journalPreallocateBytes } = options;
   const fileSystem = createNodeFileSystem();
@@ -76,6 +79,7 @@ export async function openStorage(
     incarnation: data.incarnation,
     formatValidator: FORMAT_CHECKS,
     ballastBytes: BALLAST_BYTES,
+    scheduling: { tasks, clock: systemClock },
     timeWrite: (bytes) => {
       const startMs = performance.now();
       return () => {

@@ -148,10 +148,12 @@ export class KeyedPartition {
     const { log, partition } = this;
     const plan = cleaningPlan(log.stored?.segments ?? [], log.storedLastIndex, COMPACTED, Date.now());
     if (plan === undefined) return;
+    let checks = 0;
     const tools: CleaningTools = {
       decompress,
       compress,
       wallMs: () => Date.now(),
+      shouldRest: () => (checks += 1) % 512 === 0,
       rest: settle,
       waitForSpace: settle,
     };

@@ -28,7 +28,7 @@ export const LIMITS = {
    * Throttle for starting existing Raft groups and for delivering link events (such as a lost leader) to Raft
    * groups. See `ThrottleConfig`.
    */
-  groupsThrottle: { burstMax: 256, unsettledMax: 192, intervalMs: 5, timeSliceMs: 50 },
+  groupsThrottle: { burstMax: 256, unsettledMax: 192, intervalMs: 5 },
   /** Maximum bytes buffered for one peer. Above this limit the link is considered stuck and is closed. */
   peerBufferBytesMax: 67_108_864,
   /** Maximum number of members (voters and learners) in a Raft group membership received from a peer. */
@@ -73,10 +73,6 @@ export const LIMITS = {
   balanceBlockMsMax: 250,
   /** Default interval between retention checks of all partitions. */
   retentionCheckMs: 60_000,
-  /** Maximum number of partitions that retention or the log cleaner checks in one event loop iteration. */
-  retentionBatchPartitionsMax: 256,
-  /** Delay between consecutive batches of partitions within one retention or log cleaner pass. */
-  retentionBatchDelayMs: 20,
   /**
    * Default delay before the controller activates a feature level, measured from when all brokers support the
    * level.

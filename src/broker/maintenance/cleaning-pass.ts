@@ -4,7 +4,7 @@
  *
  * Like Kafka's log cleaner, the pass first reads the dirty part of the log to build a map from each key to its
  * latest offset. The pass then rewrites the segments, oldest first, without the superseded records. The work is
- * split into small chunks with a pause after each chunk.
+ * split into short steps with a pause after each step.
  */
 
 import { isNeeded, isNeededEmpty } from '../../log/needed-entries.js';
@@ -36,13 +36,13 @@ import type { RaftGroup } from '../multiraft/raft-group.js';
 const OFFSET_MAP_KEYS_MAX = 786_432;
 /** Number of bytes that the log cleaner reads at a time. */
 const CLEANER_READ_BYTES = 65_536;
-/** Number of records that the log cleaner processes in one event loop iteration. */
-const CLEANER_RECORDS_PER_ITERATION = 512;
 
 export interface CleaningTools {
   readonly decompress: Decompress;
   readonly compress: Compress | undefined;
   readonly wallMs: () => number;
+  /** Returns whether the current step is over, in which case the pass must call `rest`. */
+  readonly shouldRest: () => boolean;
   /** Pauses the cleaner so that other work can run. Rejects if the broker stops. */
   readonly rest: () => Promise<void>;
   /** Resolves when there is enough disk space to write `bytes` more bytes. Rejects if the broker stops. */
@@ -182,9 +182,7 @@ export class CleaningPass {
     return !group.isDropped && group.log.lastIndex >= last && group.log.firstIndex <= last;
   }
 
-  /**
-   * Reads the entries from `first` to `last` in chunks and pauses after each chunk. Stops early if the log changes.
-   */
+  /** Reads the entries from `first` to `last` in chunks. Stops early if the log changes. */
   async *#readChunks(first: LogIndex, last: LogIndex): AsyncGenerator<EntryRange, void, undefined> {
     const { log } = this.#host.group;
     let next = first;
@@ -192,9 +190,9 @@ export class CleaningPass {
       const from = asLogIndex(Math.max(next, log.firstIndex));
       const read = await log.readRange(from, asLogIndex(last + 1), CLEANER_READ_BYTES);
       if (read.next === from) return;
+      if (this.#tools.shouldRest()) await this.#tools.rest();
       yield read;
       ({ next } = read);
-      await this.#tools.rest();
     }
   }
 
@@ -268,11 +266,9 @@ export class CleaningPass {
     header: BatchHeader,
     visit: (record: CleanerRecord) => void,
   ): Promise<void> {
-    let nth = 0;
     for (const record of recordsOf(records, header)) {
       visit(record);
-      nth += 1;
-      if (nth % CLEANER_RECORDS_PER_ITERATION === 0) await this.#tools.rest();
+      if (this.#tools.shouldRest()) await this.#tools.rest();
     }
   }
 }

@@ -4,6 +4,8 @@
  * A record is obsolete if a later committed record or tombstone has the same key.
  */
 
+import type { TaskScheduler } from '../../base/task-scheduler.js';
+import { TaskSteps } from '../../base/task-steps.js';
 import type { ClusterState } from '../../cluster/cluster-state.js';
 import { effectiveTopicConfig, isCompacted, type TopicConfig } from '../../cluster/topic-config.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -18,8 +20,8 @@ import type { PartitionHost } from '../partition/partition-host.js';
 import type { Partitions } from '../partition/partitions.js';
 
 /**
- * Ratio of the log cleaner's pause time to its work time. After each chunk, the pause is the chunk's processing
- * time multiplied by this ratio.
+ * Ratio of the log cleaner's pause time to its work time. After each step, the pause is the step's duration
+ * multiplied by this ratio.
  */
 const CLEANER_PAUSE_RATIO = 2;
 /**
@@ -36,6 +38,7 @@ export interface CleanerContext extends Pick<
   'clock' | 'journal' | 'transport' | 'decompress' | 'compress' | 'log'
 > {
   readonly self: BrokerId;
+  readonly tasks: TaskScheduler;
   readonly space: Pick<DiskSpace, 'freeBytes' | 'requiredFreeBytes'>;
   state(): ClusterState;
   failed(error: unknown): void;
@@ -49,6 +52,7 @@ export class LogCleaner {
   readonly #partitions: Partitions;
   readonly #intervalMs: number;
   readonly #tools: CleaningTools;
+  readonly #steps: TaskSteps;
   #workedSinceMs = 0;
   /** Interrupts the current wait. */
   #wake: (() => void) | undefined;
@@ -60,10 +64,12 @@ export class LogCleaner {
     this.#context = context;
     this.#partitions = partitions;
     this.#intervalMs = intervalMs;
+    this.#steps = new TaskSteps(context);
     this.#tools = {
       decompress,
       compress,
       wallMs: () => clock.wallMs(),
+      shouldRest: () => this.#steps.isDue(),
       rest: () => this.#throttle(),
       waitForSpace: (bytes) => this.#waitForSpace(bytes),
     };
@@ -83,11 +89,8 @@ export class LogCleaner {
   async #run(): Promise<void> {
     for (;;) {
       await this.#wait(this.#intervalMs);
-      let checked = 0;
       for (const { topic, group } of [...this.#context.state().byGroup.values()]) {
-        checked += 1;
-        if (checked % LIMITS.retentionBatchPartitionsMax === 0)
-          await this.#wait(LIMITS.retentionBatchDelayMs);
+        if (this.#steps.isDue()) await this.#nextStep();
         const topicConfig = this.#context.state().topics.get(topic)?.config;
         const config = topicConfig && effectiveTopicConfig(topicConfig);
         const host = this.#partitions.get(group);
@@ -135,7 +138,14 @@ export class LogCleaner {
   async #throttle(): Promise<void> {
     const workedMs = this.#context.clock.monotonicMs() - this.#workedSinceMs;
     await this.#wait(workedMs * CLEANER_PAUSE_RATIO);
+    await this.#nextStep();
     this.#workedSinceMs = this.#context.clock.monotonicMs();
+  }
+
+  /** Waits for the cleaner's turn on the event loop. Throws `Stopped` if the broker stops. */
+  async #nextStep(): Promise<void> {
+    await this.#steps.next();
+    if (this.#isStopped) throw new Stopped();
   }
 
   /**

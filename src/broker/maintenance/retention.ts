@@ -2,11 +2,12 @@
  * Enforces time-based and size-based retention. The partition leader proposes a delete-records entry, so all
  * replicas delete up to the same offset.
  *
- * One timer per broker periodically starts a pass over all partitions. The pass checks a bounded number of
- * partitions per event loop iteration. A check does no disk I/O, and causes no network traffic if there is nothing
- * to delete.
+ * One timer per broker periodically starts a pass over all partitions. The pass runs as a maintenance task of
+ * the `TaskScheduler`. A check does no disk I/O, and causes no network traffic if there is nothing to delete.
  */
 
+import type { TaskScheduler } from '../../base/task-scheduler.js';
+import { TaskSteps } from '../../base/task-steps.js';
 import type { PartitionAssignment } from '../../cluster/cluster-types.js';
 import type { ClusterState } from '../../cluster/cluster-state.js';
 import { effectiveTopicConfig, deletesOldRecords, UNLIMITED } from '../../cluster/topic-config.js';
@@ -25,19 +26,22 @@ const EXPIRED_GROUPS_MAX = 1_000;
 /** The broker components that retention depends on. */
 export interface RetentionContext {
   readonly clock: Clock;
+  readonly tasks: TaskScheduler;
   state(): ClusterState;
   log(message: string, fields: Readonly<Record<string, unknown>>): void;
+  failed(error: unknown): void;
 }
 
 export class Retention {
   readonly #context: RetentionContext;
   readonly #partitions: Partitions;
   readonly #intervalMs: number;
-  /** The partitions that the current pass has not checked yet. */
-  #pass: Iterator<PartitionAssignment> | undefined;
   /** Raft groups with an uncommitted delete-records entry. */
   readonly #deleting = new Set<RaftGroupId>();
+  /** Resumes a pass that is waiting for a deletion to complete. */
+  #resume: (() => void) | undefined;
   #cancel: (() => void) | undefined;
+  #isStopped = false;
 
   /**
    * @param intervalMs Delay between the end of one pass and the start of the next. Defaults to
@@ -54,33 +58,42 @@ export class Retention {
   }
 
   start(): void {
-    this.#arm(this.#intervalMs);
+    this.#schedulePass();
   }
 
   stop(): void {
+    this.#isStopped = true;
     this.#cancel?.();
-    this.#cancel = undefined;
   }
 
-  #arm(delayMs: number): void {
-    this.#cancel = this.#context.clock.schedule(delayMs, () => {
-      this.#arm(this.#checkBatch() ? this.#intervalMs : LIMITS.retentionBatchDelayMs);
+  #schedulePass(): void {
+    if (this.#isStopped) return;
+    this.#cancel = this.#context.clock.schedule(this.#intervalMs, () => {
+      this.#runPass().then(
+        () => this.#schedulePass(),
+        (error: unknown) => this.#context.failed(error),
+      );
     });
   }
 
-  /** Checks the next batch of partitions. Returns true if the pass is complete. */
-  #checkBatch(): boolean {
-    this.#pass ??= this.#context.state().byGroup.values();
-    for (let checked = 0; checked < LIMITS.retentionBatchPartitionsMax; checked += 1) {
-      if (this.#deleting.size >= RETENTION_DELETIONS_MAX) return false;
-      const next = this.#pass.next();
-      if (next.done === true) {
-        this.#pass = undefined;
-        return true;
+  async #runPass(): Promise<void> {
+    const steps = new TaskSteps(this.#context);
+    for (const assignment of this.#context.state().byGroup.values()) {
+      if (this.#deleting.size >= RETENTION_DELETIONS_MAX) {
+        await new Promise<void>((resolve) => {
+          this.#resume = resolve;
+        });
       }
-      this.#checkPartition(next.value);
+      if (steps.isDue()) await steps.next();
+      if (this.#isStopped) return;
+      this.#checkPartition(assignment);
     }
-    return false;
+  }
+
+  #deletionEnded(group: RaftGroupId): void {
+    this.#deleting.delete(group);
+    this.#resume?.();
+    this.#resume = undefined;
   }
 
   #checkPartition({ topic, group }: PartitionAssignment): void {
@@ -123,7 +136,7 @@ export class Retention {
         const commit = { ...deletion, group: name, committedAtMs: Math.floor(sinceMs) };
         return replica.commitOffset(commit, LIMITS.defaultTimeoutMs);
       }),
-    ).then(() => this.#deleting.delete(group));
+    ).then(() => this.#deletionEnded(group));
   }
 
   async #delete(replica: PartitionHost, before: Offset): Promise<void> {
@@ -137,7 +150,7 @@ export class Retention {
         error: String(error),
       });
     } finally {
-      this.#deleting.delete(group);
+      this.#deletionEnded(group);
     }
   }
 }

@@ -3,6 +3,8 @@
  * segments can then be repaired before a consumer reads them, while other replicas still have the data.
  */
 
+import type { TaskScheduler } from '../../base/task-scheduler.js';
+import { TaskSteps } from '../../base/task-steps.js';
 import type { Segment } from '../../storage/format/segment.js';
 import type { Clock } from '../base/clock.js';
 import { type Repairs, type Replica, replicaOf } from './repairs.js';
@@ -21,6 +23,7 @@ const SCRUB_INTERVAL_MS = 86_400_000;
 /** The broker components that the scrub depends on. */
 export interface ScrubContext {
   readonly clock: Clock;
+  readonly tasks: TaskScheduler;
   readonly repairs: Repairs;
   /** Returns all replicas on this broker. */
   replicas(): Iterable<Replica>;
@@ -53,10 +56,13 @@ export class Scrub {
 
   async #run(): Promise<void> {
     const { clock } = this.#context;
+    const steps = new TaskSteps(this.#context);
     await this.#wait(Math.min(SCRUB_INITIAL_DELAY_MS, this.#intervalMs));
     for (;;) {
       const nextMs = clock.monotonicMs() + this.#intervalMs;
-      for (const replica of [...this.#context.replicas()]) {
+      for (const replica of this.#context.replicas()) {
+        if (steps.isDue()) await steps.next();
+        if (this.#isStopped) return;
         for (const segment of [...(replica.log.stored?.segments ?? [])]) await this.#check(replica, segment);
       }
       await this.#wait(Math.max(0, nextMs - clock.monotonicMs()));
@@ -94,7 +100,7 @@ export class Scrub {
 }
 
 export function scrubOf(
-  broker: Pick<ScrubContext, 'clock' | 'log'> & {
+  broker: Pick<ScrubContext, 'clock' | 'tasks' | 'log'> & {
     readonly options: BrokerOptions;
     readonly cluster: ClusterHost;
   },
@@ -102,8 +108,9 @@ export function scrubOf(
   groups: () => Iterable<RaftGroup>,
   failed: (error: unknown) => void,
 ): Scrub {
-  const { clock, log } = broker;
-  const replicas = (): Iterable<Replica> =>
-    [...groups()].map((group) => replicaOf(group.id, group, broker.cluster.state));
-  return new Scrub({ clock, repairs, replicas, log, failed }, broker.options.scrubIntervalMs);
+  const { clock, tasks, log } = broker;
+  function* replicas(): Iterable<Replica> {
+    for (const group of [...groups()]) yield replicaOf(group.id, group, broker.cluster.state);
+  }
+  return new Scrub({ clock, tasks, repairs, replicas, log, failed }, broker.options.scrubIntervalMs);
 }

@@ -5,6 +5,7 @@
  * requests would be delayed.
  */
 
+import type { TaskScheduler } from '../../base/task-scheduler.js';
 import type { RaftGroupId } from '../../raft/types.js';
 import type { Clock } from '../base/clock.js';
 import { LIMITS } from '../base/limits.js';
@@ -23,8 +24,6 @@ export interface ThrottleConfig {
   readonly unsettledMax: number;
   /** Interval between processing rounds. */
   readonly intervalMs: number;
-  /** Maximum time to spend processing Raft groups in one round. */
-  readonly timeSliceMs: number;
   /**
    * Whether this throttle is for background work. The rate of background work is low, so the ready loop does not
    * switch to larger batches.
@@ -34,6 +33,7 @@ export interface ThrottleConfig {
 
 export interface ThrottledGroupsContext {
   readonly clock: Clock;
+  readonly tasks: TaskScheduler;
   /** Throttle settings. Defaults to `LIMITS.groupsThrottle`, the highest rate that brokers can sustain. */
   readonly throttle?: ThrottleConfig;
   /** Processes one Raft group. */
@@ -52,6 +52,7 @@ export class ThrottledGroups {
    * longer counts toward `unsettledMax`.
    */
   readonly #unsettled = new Map<RaftGroupId, number>();
+  /** Whether a round is scheduled or in progress. */
   #isScheduled = false;
 
   constructor(context: ThrottledGroupsContext) {
@@ -89,25 +90,36 @@ export class ThrottledGroups {
   #schedule(): void {
     if (this.#isScheduled || this.#waiting.size === 0) return;
     this.#isScheduled = true;
-    this.#context.clock.schedule(this.#throttle.intervalMs, () => {
-      this.#isScheduled = false;
-      this.#runRound();
-      this.#schedule();
+    const { clock, tasks } = this.#context;
+    clock.schedule(this.#throttle.intervalMs, () => {
+      const nowMs = clock.monotonicMs();
+      for (const [group, untilMs] of this.#unsettled) {
+        if (untilMs <= nowMs || this.#context.isSettled(group)) this.#unsettled.delete(group);
+      }
+      tasks.run('leadership', () => this.#continueRound(), this);
     });
   }
 
-  #runRound(): void {
-    if (this.#throttle.isBackground === true) this.#context.workload.markBusy();
-    else this.#context.workload.markHeavy();
-    const nowMs = this.#context.clock.monotonicMs();
-    for (const [group, untilMs] of this.#unsettled) {
-      if (untilMs <= nowMs || this.#context.isSettled(group)) this.#unsettled.delete(group);
-    }
+  /** Processes groups until `unsettledMax` is reached. A round that exceeds the tick's budget continues in the next. */
+  #continueRound(): void {
+    const { tasks, workload } = this.#context;
+    if (this.#throttle.isBackground === true) workload.markBusy();
+    else workload.markHeavy();
     for (const group of this.#waiting) {
-      if (this.#unsettled.size >= this.#throttle.unsettledMax) break;
-      if (this.#context.clock.monotonicMs() - nowMs > this.#throttle.timeSliceMs) break;
+      if (this.#isAtLimit) break;
       this.#process(group);
+      if (tasks.shouldYield) break;
+    }
+    if (this.#waiting.size > 0 && !this.#isAtLimit) {
+      tasks.enqueue('leadership', () => this.#continueRound(), this);
+      return;
     }
     if (this.#waiting.size === 0) this.#unsettled.clear();
+    this.#isScheduled = false;
+    this.#schedule();
+  }
+
+  get #isAtLimit(): boolean {
+    return this.#unsettled.size >= this.#throttle.unsettledMax;
   }
 }

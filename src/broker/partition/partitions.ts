@@ -1,5 +1,6 @@
 /** Creates and deletes this broker's partition replicas to match the cluster metadata. */
 
+import type { TaskScheduler } from '../../base/task-scheduler.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { ClusterChange, PartitionAssignment } from '../../cluster/cluster-types.js';
 import type { ClusterState } from '../../cluster/cluster-state.js';
@@ -25,7 +26,6 @@ const NEW_GROUPS_THROTTLE: ThrottleConfig = {
   burstMax: 96,
   unsettledMax: 96,
   intervalMs: 75,
-  timeSliceMs: 4,
   isBackground: true,
 };
 /** Backoff before retrying the creation of a replica whose log was found corrupt at startup. */
@@ -36,6 +36,7 @@ export interface PartitionsContext {
   /** UUID that identifies this broker's data directory. */
   readonly incarnation: string;
   readonly clock: Clock;
+  readonly tasks: TaskScheduler;
   readonly table: LeaderTable;
   readonly workload: Workload;
   state(): ClusterState;
@@ -67,17 +68,18 @@ export class Partitions {
 
   constructor(context: PartitionsContext) {
     this.#context = context;
-    const { clock, workload, table, guarded } = context;
+    const { clock, tasks, workload, table, guarded } = context;
     const reconcile = (group: RaftGroupId): void => guarded(() => this.#reconcile(group));
     const isSettled = (group: RaftGroupId): boolean =>
       !this.#hosts.has(group) || table.leaderOf(group) !== undefined;
-    this.#existing = new ThrottledGroups({ clock, workload, processGroup: reconcile, isSettled });
+    this.#existing = new ThrottledGroups({ clock, tasks, workload, processGroup: reconcile, isSettled });
     // A Raft group with a preassigned initial leader needs no election, so the throttle does not wait for that
     // group.
     const isFounded = (group: RaftGroupId): boolean =>
       context.state().hasInitialLeader(group) || isSettled(group);
     this.#new = new ThrottledGroups({
       clock,
+      tasks,
       workload,
       processGroup: reconcile,
       isSettled: isFounded,

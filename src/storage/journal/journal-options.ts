@@ -2,6 +2,7 @@
 import type { FileSystem } from '../fs/file-system.js';
 import type { FormatValidator } from '../format/format-validator.js';
 import type { MachineState } from '../segments/stored-group.js';
+import type { Scheduling } from '../../base/task-steps.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { RaftGroupId } from '../../raft/types.js';
 import type { CorruptSegmentError } from '../format/corrupt-segment-error.js';
@@ -50,6 +51,11 @@ export interface JournalOptions {
   readonly roomRetry?: () => Promise<void>;
   /** Resolves when the next update of the journal's end mark is due. Defaults to a delay of one second. */
   readonly markPause?: () => Promise<void>;
+  /**
+   * The scheduler that runs the journal's background work: sealing, checkpoints and segment checks. If omitted,
+   * that work yields to the event loop only during disk I/O.
+   */
+  readonly scheduling?: Scheduling;
   /** Optional hook that measures the latency of journal writes. */
   readonly timeWrite?: TimeWrite | undefined;
   /**

@@ -113,11 +113,10 @@ export class Journal {
       ballast,
       spares,
       replacer: this.#replacer,
+      scheduling: options.scheduling,
     };
     this.#sealer = new Sealer(sealing, opened.copier, files, {
-      copied: (sequence, copied) => {
-        for (const { group, log } of copied) this.#groups.get(group)?.log.moveToSegments(sequence, log);
-      },
+      copied: (sequence, { group, log }) => this.#groups.get(group)?.log.moveToSegments(sequence, log),
       machineState: (group) => this.#listener?.machineState?.(group),
       wantedBytes: (file, without) => {
         let bytes = 0;
@@ -153,6 +152,7 @@ export class Journal {
         fileSystem: options.fileSystem,
         indexCache: new SegmentIndexCache(),
         replacer: () => journal.#replacer,
+        scheduling: options.scheduling,
       },
       onReadFailed: (error) => {
         journal.#fail(error);

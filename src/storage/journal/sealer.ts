@@ -2,8 +2,8 @@
  * The sealer is a background task that copies or hard-links full journal files into segments. It periodically
  * fsyncs the segments, writes a checkpoint and deletes the journal files that the checkpoint covers.
  *
- * The sealer runs one small I/O operation at a time. It can delay an acknowledgement by at most one disk operation
- * plus a short time on the event loop.
+ * The sealer's disk operations are small, and its work on the event loop runs in steps of the `TaskScheduler`, so
+ * it delays acknowledgements only briefly.
  */
 import type { Ballast } from '../space/ballast.js';
 import { type CheckpointLocation, writeCheckpoint } from '../segments/checkpoint.js';
@@ -24,6 +24,7 @@ import { attempt, storageCorrupt } from '../fs/storage-errors.js';
 import type { MachineState, StoredGroup } from '../segments/stored-group.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { invariant } from '../../base/invariant.js';
+import { type Scheduling, TaskSteps } from '../../base/task-steps.js';
 import { asRaftGroupId, type RaftGroupId } from '../../raft/types.js';
 
 /** Size of each read from a journal file. */
@@ -34,11 +35,6 @@ const WINDOW_BYTES = 1_048_576;
  */
 const SKIP_WINDOW_BYTES = 4_096;
 const SKIPPED_BYTES_MIN = 65_536;
-/**
- * Maximum number of frames to process per event loop iteration. Processing this many frames takes a few
- * milliseconds.
- */
-const FRAMES_PER_ITERATION_MAX = 1_024;
 /**
  * Maximum backlog of full journal files waiting to be copied. Above this limit, journal writes are throttled to the
  * copy rate.
@@ -66,11 +62,12 @@ export interface SealerOptions extends CheckpointLocation {
   readonly ballast: Ballast;
   readonly spares: SpareFiles;
   readonly replacer: SegmentReplacer;
+  readonly scheduling: Scheduling | undefined;
 }
 
 export interface SealerEvents {
-  /** Called when the journal files up to `sequence` have been copied into the segments of `groups`. */
-  copied(sequence: number, groups: Iterable<StoredGroup>): void;
+  /** Called when the journal files up to `sequence` have been copied into the segments of `group`. */
+  copied(sequence: number, group: StoredGroup): void;
   /**
    * Returns the number of payload bytes to copy from `file`. Counts the live entries that are stored only in that
    * file. Raft groups in `without` are excluded.
@@ -89,6 +86,7 @@ export class Sealer {
   readonly #copier: SegmentCopier;
   readonly #events: SealerEvents;
   readonly #space: CopySpaceBudget;
+  readonly #steps: TaskSteps;
   /** Open journal files, oldest first. The last one is the active file. */
   readonly #files: JournalFile[];
   /** Sequence number of the next journal file to copy. `#position` is the current read position in that file. */
@@ -120,6 +118,7 @@ export class Sealer {
     this.#files = files;
     this.#events = events;
     this.#space = new CopySpaceBudget(options.ballast);
+    this.#steps = new TaskSteps(options.scheduling);
     this.#sequence = files[0]?.sequence ?? 1;
   }
 
@@ -279,11 +278,11 @@ export class Sealer {
       wanted = await this.#processWindow(file, window, seal);
     }
     await this.#copier.flush();
-    const groups = [...this.#touched].map((id) => this.#copier.groups.get(id));
-    this.#events.copied(
-      file.sequence,
-      groups.filter((group) => group !== undefined),
-    );
+    for (const id of this.#touched) {
+      if (this.#steps.isDue()) await this.#nextStep();
+      const group = this.#copier.groups.get(id);
+      if (group !== undefined) this.#events.copied(file.sequence, group);
+    }
     this.#touched = new Set();
     this.#lastSeal = seal;
     this.#sequence += 1;
@@ -298,6 +297,7 @@ export class Sealer {
   async #processWindow(file: JournalFile, window: Buffer, seal: Seal): Promise<number> {
     let at = 0;
     for (;;) {
+      if (this.#steps.isDue()) await this.#nextStep();
       const taken = this.#take(file, window, at, seal);
       this.#position += taken.end - at;
       this.#copied(taken.end - at);
@@ -306,15 +306,18 @@ export class Sealer {
         const isSkipping = at >= window.length + SKIPPED_BYTES_MIN;
         return Math.max(isSkipping ? SKIP_WINDOW_BYTES : WINDOW_BYTES, taken.nextFrameBytes);
       }
-      // The fstat call yields to the event loop so that other work can run.
-      await attempt('fstat', file.path, () => file.storage.size());
     }
+  }
+
+  /** A throttled journal write also delays votes and replication, so the sealer then takes the highest priority. */
+  #nextStep(): Promise<void> {
+    return this.#steps.next(this.#throttled === undefined ? 'maintenance' : 'leadership');
   }
 
   /**
    * Passes frames to the copier, starting at position `start` of the read buffer. `start` corresponds to the
    * current file position. The returned end position can be beyond the buffer if the rest of the last frame is
-   * skipped.
+   * skipped. Stops early at the end of the current step.
    */
   #take(
     file: JournalFile,
@@ -324,7 +327,7 @@ export class Sealer {
   ): { readonly end: number; readonly nextFrameBytes: number } {
     const header = emptyFrameHeader();
     let at = start;
-    for (let frames = 0; frames < FRAMES_PER_ITERATION_MAX && at < window.length; frames++) {
+    while (at < window.length && (at === start || !this.#steps.isDue())) {
       const position = this.#position + at - start;
       const left = seal.end - position;
       const here = window.length - at;
@@ -359,6 +362,7 @@ export class Sealer {
     );
     await this.#syncSegments();
     for (const group of copier.groups.values()) {
+      if (this.#steps.isDue()) await this.#nextStep();
       group.machine = this.#events.machineState(group.group) ?? group.machine;
     }
     const { groups, nextNumber: nextSegment } = copier;

@@ -7,6 +7,7 @@ import type { SegmentIndexCache } from '../segments/segment-index-cache.js';
 import type { SegmentReplacer } from '../segments/segment-replacer.js';
 import { errnoOf, storageFailed } from '../fs/storage-errors.js';
 import type { SegmentRead, SegmentRequest } from '../segments/stored-log.js';
+import type { Scheduling } from '../../base/task-steps.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { invariant, InvariantError } from '../../base/invariant.js';
 import type { Entry, RaftGroupId, LogIndex } from '../../raft/types.js';
@@ -17,6 +18,7 @@ export interface SegmentAccess {
   readonly fileSystem: FileSystem;
   readonly indexCache: SegmentIndexCache;
   readonly replacer: () => SegmentReplacer;
+  readonly scheduling?: Scheduling | undefined;
 }
 
 export class ColdEntries {

@@ -17,6 +17,7 @@ import {
 import { segmentFrame } from '../segments/segment-frame.js';
 import { attempt, errnoOf } from '../fs/storage-errors.js';
 import type { StoredLog } from '../segments/stored-log.js';
+import { TaskSteps } from '../../base/task-steps.js';
 import { asLogIndex, type Entry, type LogIndex } from '../../raft/types.js';
 import { CorruptSegmentError } from '../format/corrupt-segment-error.js';
 
@@ -67,7 +68,10 @@ export class SegmentRepair {
     let fetched: readonly Entry[] = [];
     let { index } = start;
     let at = 0;
-    while (at < bytes.length && index <= segment.last) {
+    const steps = new TaskSteps(this.#access.scheduling);
+    while (at < bytes.length) {
+      if (steps.isDue()) await steps.next();
+      if (index > segment.last) break;
       const place = { index, position: start.position + at };
       const found = this.#stored.frameAt(segment, bytes, at, place);
       if (typeof found === 'number') break;
@@ -114,7 +118,9 @@ export class SegmentRepair {
     let before = encodeIndexEntry({ index: segment.first, position: 0, offset: 0, maxTimestampMs: 0 }, seed);
     let start: FrameLocation = { index: segment.first, position: 0 };
     let isCorrupt = false;
+    const steps = new TaskSteps(this.#access.scheduling);
     for (let at = 0; at < bytes.length; at += INDEX_ENTRY_BYTES) {
+      if (steps.isDue()) await steps.next();
       const indexEntry = decodeIndexEntry(bytes, at, seed);
       if (indexEntry === undefined) {
         before.copy(bytes, at);

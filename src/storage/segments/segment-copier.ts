@@ -48,6 +48,11 @@ const DEFAULT_SEGMENT_BYTES = 67_108_864;
  * hundreds of megabytes at once and stall journal writes.
  */
 const SYNCED_WRITE_BYTES_MIN = 1_048_576;
+/**
+ * Maximum number of segments that are written concurrently. Each write is six file operations, and each operation
+ * takes one event loop iteration. With sequential writes, a busy broker with many partitions could not keep up.
+ */
+const CONCURRENT_WRITES_MAX = 8;
 
 const utf8 = new TextDecoder();
 
@@ -199,14 +204,32 @@ export class SegmentCopier {
    * @throws STORAGE_FAILED. The unwritten data stays buffered after a failure.
    */
   async flush(): Promise<void> {
-    for (;;) {
-      const part = this.#parts[0];
-      if (part === undefined) return;
-      await this.#write(part);
-      this.#parts = this.#parts.filter((one) => one !== part);
-      if (this.#current.get(part.group) === part) this.#current.delete(part.group);
-      this.#bufferedBytes -= part.bufferedBytes;
+    while (this.#parts.length > 0) {
+      const parts = this.#nextWrites();
+      for (const { group } of parts) await this.#createDirectory(group.log.directory);
+      const results = await Promise.allSettled(parts.map((part) => this.#write(part)));
+      for (const result of results) if (result.status === 'rejected') throw result.reason;
     }
+  }
+
+  /**
+   * Returns the oldest appends that can be written concurrently: at most one per Raft group, and at most one that
+   * is fsynced, so that the thread pool stays available for the journal.
+   */
+  #nextWrites(): PendingAppend[] {
+    const parts: PendingAppend[] = [];
+    for (const part of this.#parts) {
+      if (parts.some(({ group }) => group === part.group)) break;
+      parts.push(part);
+      if (parts.length === CONCURRENT_WRITES_MAX || part.bufferedBytes >= SYNCED_WRITE_BYTES_MIN) break;
+    }
+    return parts;
+  }
+
+  async #createDirectory(directory: string): Promise<void> {
+    if (this.#createdDirectories.has(directory)) return;
+    await attempt('mkdir', directory, () => this.#options.fileSystem.makeDirectory(directory));
+    this.#createdDirectories.add(directory);
   }
 
   #group(id: RaftGroupId): StoredGroup {
@@ -344,13 +367,8 @@ export class SegmentCopier {
   }
 
   async #write(part: PendingAppend): Promise<void> {
-    const { fileSystem } = this.#options;
     const { group, segment, buffers, indexEntries, bytes } = part;
     const { directory } = group.log;
-    if (!this.#createdDirectories.has(directory)) {
-      await attempt('mkdir', directory, () => fileSystem.makeDirectory(directory));
-      this.#createdDirectories.add(directory);
-    }
     const path = segmentPath(directory, segment);
     // Do not hard-link the journal file if all of this Raft group's entries in the file were skipped.
     if (part.file !== undefined && segment.bytes + bytes > 0) await this.#link(part.file, path);
@@ -366,6 +384,9 @@ export class SegmentCopier {
     invariant(hasIndexEntry, 'the index file of a segment must include the first log entry of the segment', {
       path: directory,
     });
+    this.#parts.splice(this.#parts.indexOf(part), 1);
+    if (this.#current.get(group) === part) this.#current.delete(group);
+    this.#bufferedBytes -= part.bufferedBytes;
   }
 
   /** Returns whether the file system supports hard-linking a journal file into the segments directory. */

@@ -1,6 +1,7 @@
 /** The scrub finds damage that no reader has met, and leaves alone what the log no longer has. */
 import { expect, it } from 'vitest';
 
+import { TaskScheduler } from '../../../src/base/task-scheduler.js';
 import { Repairs, type Replica } from '../../../src/broker/maintenance/repairs.js';
 import { Scrub, SCRUB_INITIAL_DELAY_MS } from '../../../src/broker/maintenance/scrub.js';
 import { asRaftGroupId } from '../../../src/raft/types.js';
@@ -47,6 +48,7 @@ it('mends what the log has, and does not miss what was deleted before it', async
   });
   const scrub = new Scrub({
     clock,
+    tasks: new TaskScheduler(clock),
     repairs,
     replicas: () => [replica],
     log: (message) => said.push(message),

@@ -1,6 +1,7 @@
 /** Thousands of groups are taken in a few at a time, and no faster than they find leaders. */
 import { describe, expect, it } from 'vitest';
 
+import { TaskScheduler, TICK_BUDGET_MS } from '../../../src/base/task-scheduler.js';
 import { LIMITS } from '../../../src/broker/base/limits.js';
 import {
   type ThrottleConfig,
@@ -9,6 +10,7 @@ import {
 } from '../../../src/broker/multiraft/throttled-groups.js';
 import { Workload } from '../../../src/broker/base/workload.js';
 import { asRaftGroupId, type RaftGroupId } from '../../../src/raft/types.js';
+import { ManualTicks } from '../../base/manual-ticks.js';
 import { ManualClock } from '../manual-clock.js';
 
 const { burstMax: atOnceMax, intervalMs: lookMs } = LIMITS.groupsThrottle;
@@ -21,6 +23,7 @@ function rig(isSettled: (group: RaftGroupId) => boolean) {
   const seen: RaftGroupId[] = [];
   const paced = new ThrottledGroups({
     clock,
+    tasks: new TaskScheduler(clock),
     workload,
     isSettled,
     processGroup: (group) => seen.push(group),
@@ -60,25 +63,42 @@ describe('PacedGroups', () => {
     expect(seen.length).toBeGreaterThan(atOnceMax);
   });
 
-  it('takes no more in one look than its pace has time for', () => {
+  it('spreads a round over several ticks, without exceeding the limit of the round', async () => {
     const clock = new ManualClock();
+    const ticks = new ManualTicks(clock);
     const seen: RaftGroupId[] = [];
-    const look = (group: RaftGroupId): void => {
-      seen.push(group);
-      clock.advance(1);
-    };
-    const pace: ThrottleConfig = { burstMax: 10, unsettledMax: 10, intervalMs: 5, timeSliceMs: 3 };
+    const throttle: ThrottleConfig = { burstMax: 0, unsettledMax: 10, intervalMs: 5 };
     const paced = new ThrottledGroups({
       clock,
+      tasks: new TaskScheduler(ticks),
       workload: new Workload(clock),
       isSettled: () => true,
-      processGroup: look,
-      throttle: pace,
+      processGroup: (group) => {
+        seen.push(group);
+        clock.hang(1);
+      },
+      throttle,
     });
     paced.add(GROUPS.slice(0, 100));
-    const before = seen.length;
-    clock.advance(pace.intervalMs);
-    expect(seen.length - before).toBe(pace.timeSliceMs + 1);
+    clock.advance(throttle.intervalMs);
+    expect(seen).toHaveLength(TICK_BUDGET_MS);
+    await ticks.tick();
+    expect(seen).toHaveLength(2 * TICK_BUDGET_MS);
+    await ticks.drain();
+    expect(seen).toEqual(GROUPS.slice(0, 10));
+    clock.advance(throttle.intervalMs);
+    await ticks.drain();
+    expect(seen).toEqual(GROUPS.slice(0, 20));
+  });
+
+  it('processes the first burst immediately, even if the budget of the tick is spent', () => {
+    const clock = new ManualClock();
+    const tasks = new TaskScheduler(clock);
+    const seen: RaftGroupId[] = [];
+    const context = { clock, tasks, workload: new Workload(clock), isSettled: () => true };
+    tasks.run('client', () => clock.hang(TICK_BUDGET_MS));
+    new ThrottledGroups({ ...context, processGroup: (group) => seen.push(group) }).add(GROUPS);
+    expect(seen).toHaveLength(atOnceMax);
   });
 
   it('takes one before its turn where somebody needs it, and once', () => {
