@@ -7,6 +7,7 @@ import { idle } from './cases/idle.mjs';
 import { many } from './cases/many.mjs';
 import { resets } from './cases/resets.mjs';
 import { quietLoad } from './cases/quiet-load.mjs';
+import { slowDisk, slowNetwork } from './cases/slow.mjs';
 import { runCases, runCommand } from './lib/command.mjs';
 import { asText } from './lib/report.mjs';
 
@@ -18,6 +19,8 @@ const CASES = {
   requested,
   'hung-fsync': hungFsync,
   'cut-link': cutLink,
+  'slow-network': slowNetwork,
+  'slow-disk': slowDisk,
   resets,
   many,
   idle,
@@ -32,7 +35,7 @@ await runCommand({
       default: 20,
       max: 1000,
       whole: true,
-      help: 'number of faults to inject in each case, except many, idle and quiet-load',
+      help: 'number of faults to inject in each case, except many, idle and quiet-load; at most 5 in the slow cases',
     },
     partitions: {
       default: 3000,
@@ -43,10 +46,11 @@ await runCommand({
     seconds: {
       default: 60,
       max: 3600,
-      help: 'duration of the quiet-load case in seconds; the idle case uses half of it',
+      help: 'duration of the quiet-load case in seconds; the idle case uses half of it, and the slow cases default to 20',
     },
   },
   tls: true,
+  baseline: true,
   run: async (flags, folder) => {
     const report = await runCases(CASES, flags, folder);
     return flags.json ? `${JSON.stringify(report, null, 2)}\n` : asText(report);

@@ -1,8 +1,10 @@
-/** Entry point of `npm run bench`. Measures throughput, latency and two kinds of failover. */
+/** Entry point of `npm run bench`. Measures throughput, latency, overload, catch-up and two kinds of failover. */
+import { catchUp } from './cases/catch-up.mjs';
 import { ceilings } from './cases/ceilings.mjs';
 import { kill9, requested } from './cases/faults.mjs';
 import { latency } from './cases/latency.mjs';
 import { memory } from './cases/memory.mjs';
+import { overload } from './cases/overload.mjs';
 import { produce } from './cases/produce.mjs';
 import { sdk } from './cases/sdk.mjs';
 import { PAGE_CACHE_FLAG, progress, runCases, runCommand } from './lib/command.mjs';
@@ -19,6 +21,8 @@ const CASES = {
   sdk: { run: sdk },
   latency: { run: latency },
   ceilings: { run: ceilings },
+  overload,
+  'catch-up': catchUp,
   requested,
   kill9,
   memory,
@@ -32,7 +36,7 @@ await runCommand({
     seconds: {
       default: 1.5,
       max: 3600,
-      help: 'duration of each run in seconds for produce, sdk, latency and ceilings; the memory case defaults to 600',
+      help: 'duration of each run in seconds for produce, sdk, latency and ceilings; overload defaults to 20, catch-up to 15 and memory to 600',
     },
     rounds: {
       default: 20,
@@ -42,6 +46,7 @@ await runCommand({
     },
     'page-cache-gib': PAGE_CACHE_FLAG,
   },
+  baseline: true,
   profile: 'print a CPU profile of the leader under produce load instead of running the cases',
   run: async (flags, folder) => {
     if (flags.profile) {

@@ -1,6 +1,7 @@
 /** The `quiet-load` benchmark case. Checks that full load without faults causes no elections. */
 import { closedLoop } from '../lib/closed-loop.mjs';
-import { createMany, partitionsOf } from '../lib/many-partitions.mjs';
+import { countElections } from '../lib/elections.mjs';
+import { createMany } from '../lib/many-partitions.mjs';
 
 const TOPIC = 'quiet-load';
 const PARTITIONS = 3;
@@ -23,7 +24,7 @@ export const quietLoad = {
     const deaf = processes.onLog(({ msg }) => {
       if (msg === 'peer is down') suspicions += 1;
     });
-    const before = await termsOf(client);
+    const electionsSoFar = await countElections(client, [TOPIC]);
     progress(`quiet-load: running for ${seconds} s`);
     const value = Buffer.alloc(VALUE_BYTES, 'v');
     const records = Array.from({ length: RECORDS_PER_CALL }, () => ({ value }));
@@ -35,9 +36,8 @@ export const quietLoad = {
       return client.produce(ref, records).catch(() => (failed += 1));
     };
     const { calls_per_second, ...figures } = await closedLoop({ inFlight: IN_FLIGHT, seconds, call });
-    const after = await termsOf(client);
+    const elections = await electionsSoFar();
     deaf();
-    const elections = after.reduce((sum, term, i) => sum + term - (before[i] ?? 0), 0);
     const perSecond = calls_per_second * RECORDS_PER_CALL;
     const what = `${VALUE_BYTES} B, ${RECORDS_PER_CALL} per call, ${IN_FLIGHT} calls in flight, ${PARTITIONS} leaders`;
     return {
@@ -57,14 +57,3 @@ export const quietLoad = {
     };
   },
 };
-
-/**
- * Returns the current term of the metadata group and of each partition.
- *
- * @param {import('../../dist/src/client/index.js').BellwetherClient} client
- */
-async function termsOf(client) {
-  const { controllerTerm } = await client.admin.describeCluster();
-  const partitions = await partitionsOf(client, TOPIC);
-  return [controllerTerm, ...partitions.map(({ term }) => term)];
-}

@@ -16,8 +16,9 @@ import {
 import { cpuSecondsOf, residentMibOf } from './proc.mjs';
 import { until } from './until.mjs';
 
-const LAUNCHER = fileURLToPath(new URL('../../bin/bellwether', import.meta.url));
+const OWN_CHECKOUT = fileURLToPath(new URL('../..', import.meta.url));
 const HANG_FSYNC = fileURLToPath(new URL('hang-fsync.mjs', import.meta.url));
+const SLOW_FSYNC = fileURLToPath(new URL('slow-fsync.mjs', import.meta.url));
 
 /** Time allowed for a controlled shutdown before the broker is killed, in milliseconds. */
 const STOP_GRACE_MS = 5000;
@@ -40,6 +41,8 @@ const LOG_LINES_KEPT = 40;
  * @property {boolean} [proxied] Whether to put a proxy in front of each peer listener, to cut links and measure
  * traffic.
  * @property {boolean} [mayHang] Whether to preload the module that `hangDisk` requires.
+ * @property {number} [slowFsyncMs] Delay of each fsync after a call to `setDisksSlow`.
+ * @property {string} [checkout] Built checkout whose brokers are started. Defaults to this checkout.
  * @property {readonly string[]} [flags] Additional `bellwether serve` flags for every broker.
  * @property {boolean} [tls] Whether brokers and clients use TLS.
  * @property {number} [startMsMax] Maximum time to wait until all brokers are connected to each other.
@@ -92,7 +95,7 @@ export class BrokerProcesses {
     // through them.
     const peers = ids.map((id, i) => `${id}=${at(proxied ? 2 : 1, i)}`).join(',');
     if (tls) processes.#tls = await localCertificates(join(folder, 'certs'), ids);
-    const flags = [...given, ...(balanced ? [] : unbalanced())];
+    const flags = [...given, ...(balanced ? [] : unbalanced(processes.#launcher))];
     ids.forEach((id, i) => {
       const args = ['serve', '--id', id, '--listen', at(0, i), '--peer-listen', at(1, i)];
       args.push('--peers', peers, '--data', join(folder, id), ...flags);
@@ -103,7 +106,7 @@ export class BrokerProcesses {
     });
     if (proxied) {
       const routes = ids.map((id, i) => ({ id, listen: at(2, i), target: at(1, i) }));
-      processes.#proxies = await PeerProxies.start(routes, (id) => processes.pid(id));
+      processes.#proxies = await PeerProxies.start(routes, (id) => processes.#member(id).child?.pid);
     }
     for (const id of ids) processes.launch(id);
     await processes.whole();
@@ -145,13 +148,20 @@ export class BrokerProcesses {
    */
   launch(id) {
     const member = this.#member(id);
-    const { profiling = [], mayHang = false } = this.#options;
+    const { profiling = [], mayHang = false, slowFsyncMs } = this.#options;
     const nodeArgs = [...(id === 'n1' ? profiling : []), ...(mayHang ? ['--import', HANG_FSYNC] : [])];
-    const child = spawn(process.execPath, [...nodeArgs, LAUNCHER, ...member.args], {
+    if (slowFsyncMs !== undefined) nodeArgs.push('--import', SLOW_FSYNC);
+    const child = spawn(process.execPath, [...nodeArgs, this.#launcher, ...member.args], {
       stdio: ['ignore', 'ignore', 'pipe'],
       // Failure detection is logged at debug level. Brokers write no debug lines per request, so the overhead is
       // low.
-      env: { ...process.env, BELLWETHER_LOG: 'debug', BENCH_HANG_FSYNC_WHILE: this.#hangFlag(id) },
+      env: {
+        ...process.env,
+        BELLWETHER_LOG: 'debug',
+        BENCH_HANG_FSYNC_WHILE: this.#hangFlag(id),
+        BENCH_SLOW_FSYNC_WHILE: this.#slowFlag,
+        BENCH_SLOW_FSYNC_MS: String(slowFsyncMs ?? 0),
+      },
     });
     member.child = child;
     eachLine(child, (line) => this.#logged(member, line));
@@ -204,6 +214,16 @@ export class BrokerProcesses {
    */
   freeDisk(id) {
     rmSync(this.#hangFlag(id), { force: true });
+  }
+
+  /**
+   * Starts or stops delaying the fsyncs of all brokers by `slowFsyncMs`.
+   *
+   * @param {boolean} isSlow
+   */
+  setDisksSlow(isSlow) {
+    if (isSlow) writeFileSync(this.#slowFlag, '');
+    else rmSync(this.#slowFlag, { force: true });
   }
 
   /** The proxies between the brokers. Available only if the cluster was started with `proxied`. */
@@ -271,6 +291,14 @@ export class BrokerProcesses {
     started.delete(this);
   }
 
+  get #launcher() {
+    return launcherOf(this.#options.checkout ?? OWN_CHECKOUT);
+  }
+
+  get #slowFlag() {
+    return join(this.#options.folder, 'slow-disks');
+  }
+
   get #security() {
     return this.#tls === undefined ? {} : { tls: this.#tls };
   }
@@ -326,9 +354,22 @@ export function killAllBrokers() {
   for (const processes of started) processes.killNow();
 }
 
-/** Returns the flags that disable leader balancing, or no flags if this broker version has no leader balancing. */
-function unbalanced() {
-  const { stdout } = spawnSync(process.execPath, [LAUNCHER, 'serve', '--help'], { encoding: 'utf8' });
+/**
+ * Returns the path of a checkout's `bellwether` command.
+ *
+ * @param {string} checkout
+ */
+export function launcherOf(checkout) {
+  return join(checkout, 'bin', 'bellwether');
+}
+
+/**
+ * Returns the flags that disable leader balancing, or no flags if this broker version has no leader balancing.
+ *
+ * @param {string} launcher
+ */
+function unbalanced(launcher) {
+  const { stdout } = spawnSync(process.execPath, [launcher, 'serve', '--help'], { encoding: 'utf8' });
   return stdout.includes('--leader-balance') ? ['--leader-balance', 'off'] : [];
 }
 

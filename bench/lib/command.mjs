@@ -1,9 +1,9 @@
 /** Code shared by the benchmark commands: flag parsing, the temporary data directory and cleanup on exit. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { BrokerProcesses, killAllBrokers } from './broker-processes.mjs';
+import { BrokerProcesses, killAllBrokers, launcherOf } from './broker-processes.mjs';
 import { describeMachine, warningsOf } from './machine.mjs';
 import { fillPageCache } from './page-cache.mjs';
 
@@ -26,6 +26,7 @@ import { fillPageCache } from './page-cache.mjs';
  * @property {boolean} json
  * @property {boolean} profile
  * @property {boolean} tls
+ * @property {string | undefined} baseline Absolute path of another built checkout to compare with.
  * @property {Readonly<Record<string, number>>} numbers Values of the numeric flags, by flag name.
  */
 
@@ -41,15 +42,25 @@ import { fillPageCache } from './page-cache.mjs';
  * @param {string} [command.profile] Help text for --profile, or undefined if the command does not support that
  * flag.
  * @param {boolean} [command.tls] Whether the command supports --tls, which `runCases` applies.
+ * @param {boolean} [command.baseline] Whether the command supports --baseline, which `runCases` applies.
  * @param {(flags: Flags, folder: string) => Promise<string>} command.run Runs the benchmark and returns the text to
  * print.
  */
-export async function runCommand({ script, names, onRequest = [], numbers, profile, tls = false, run }) {
-  const usage = usageOf(script, names, onRequest, numbers, profile, tls);
+export async function runCommand({
+  script,
+  names,
+  onRequest = [],
+  numbers,
+  profile,
+  tls = false,
+  baseline = false,
+  run,
+}) {
+  const usage = usageOf(script, names, onRequest, numbers, { profile, tls, baseline });
   /** @type {Flags | undefined} */
   let flags;
   try {
-    flags = readFlags(names, onRequest, numbers, { profile: profile !== undefined, tls });
+    flags = readFlags(names, onRequest, numbers, { profile: profile !== undefined, tls, baseline });
   } catch (error) {
     process.stderr.write(`bench: ${error instanceof Error ? error.message : String(error)}\n${usage}`);
     process.exitCode = 2;
@@ -102,7 +113,8 @@ export function ownVersion() {
  * @param {string} folder
  * @returns {Promise<import('./report.mjs').Report>}
  */
-export async function runCases(cases, { only, given, numbers, tls }, folder) {
+export async function runCases(cases, flags, folder) {
+  const { only, numbers, baseline } = flags;
   const startedMs = performance.now();
   const startedAt = new Date().toISOString();
   const machine = describeMachine(folder);
@@ -112,17 +124,20 @@ export async function runCases(cases, { only, given, numbers, tls }, folder) {
   const rows = [];
   /** @type {Record<string, unknown>} */
   const verified = {};
-  for (const [name, { run, brokers, seconds: ownSeconds }] of Object.entries(cases)) {
+  if (baseline !== undefined) notes.push(`the baseline rows use the brokers of ${baseline}`);
+  for (const [name, definition] of Object.entries(cases)) {
     if (!only.includes(name)) continue;
-    progress(`${name}: starting three brokers`);
-    const data = join(folder, name);
-    mkdirSync(data);
-    const processes = await BrokerProcesses.start({ ...brokers, folder: data, tls });
-    const { rounds = 0, partitions = 0 } = numbers;
-    const seconds = (given.has('seconds') ? undefined : ownSeconds) ?? numbers['seconds'] ?? 0;
-    const outcome = await run({ processes, folder: data, seconds, rounds, partitions, progress });
-    await processes.stop();
-    rmSync(data, { recursive: true });
+    if (baseline !== undefined) {
+      // The baseline may be unable to complete a case. That is a result, so it does not change the exit code.
+      /** @type {import('./context.mjs').Outcome} */
+      const old = await runCase(name, definition, flags, folder, baseline).catch((error) => {
+        return { rows: [], notes: [`${name}: failed: ${String(error)}`] };
+      });
+      rows.push(...old.rows.map((row) => ({ ...row, baseline: true })));
+      notes.push(...(old.notes ?? []).map((note) => `baseline: ${note}`));
+      if (old.verified !== undefined) verified[`${name} (baseline)`] = old.verified;
+    }
+    const outcome = await runCase(name, definition, flags, folder);
     rows.push(...outcome.rows);
     notes.push(...(outcome.notes ?? []));
     if (outcome.failed === true) process.exitCode = 1;
@@ -142,10 +157,40 @@ export async function runCases(cases, { only, given, numbers, tls }, folder) {
 }
 
 /**
+ * Runs one case on a new cluster.
+ *
+ * @param {string} name
+ * @param {import('./context.mjs').Case} definition
+ * @param {Flags} flags
+ * @param {string} folder
+ * @param {string} [checkout] The checkout whose brokers are started. Defaults to this checkout.
+ */
+async function runCase(
+  name,
+  { run, brokers, seconds: ownSeconds },
+  { given, numbers, tls },
+  folder,
+  checkout,
+) {
+  progress(`${name}: starting three brokers${checkout === undefined ? '' : ` of ${checkout}`}`);
+  const data = join(folder, checkout === undefined ? name : `${name}-baseline`);
+  mkdirSync(data);
+  const processes = await BrokerProcesses.start({ ...brokers, folder: data, tls, checkout });
+  const { rounds = 0, partitions = 0 } = numbers;
+  const seconds = (given.has('seconds') ? undefined : ownSeconds) ?? numbers['seconds'] ?? 0;
+  try {
+    return await run({ processes, folder: data, seconds, rounds, partitions, progress });
+  } finally {
+    await processes.stop();
+    rmSync(data, { recursive: true });
+  }
+}
+
+/**
  * @param {readonly string[]} names
  * @param {readonly string[]} onRequest
  * @param {Readonly<Record<string, NumberFlag>>} numbers
- * @param {{ readonly profile: boolean, readonly tls: boolean }} has The optional flags that this command supports.
+ * @param {Readonly<Record<'profile' | 'tls' | 'baseline', boolean>>} has The optional flags that this command supports.
  * @returns {Flags | undefined} The parsed flags, or undefined if --help was given.
  */
 function readFlags(names, onRequest, numbers, has) {
@@ -160,6 +205,7 @@ function readFlags(names, onRequest, numbers, has) {
       json: { type: 'boolean', default: false },
       ...(has.profile && { profile: { type: /** @type {const} */ ('boolean'), default: false } }),
       ...(has.tls && { tls: { type: /** @type {const} */ ('boolean'), default: false } }),
+      ...(has.baseline && { baseline: { type: /** @type {const} */ ('string') } }),
       help: { type: 'boolean', default: false },
     },
   });
@@ -172,7 +218,13 @@ function readFlags(names, onRequest, numbers, has) {
   const { only, data, json } = values;
   const given = new Set(Object.keys(numbers).filter((name) => name in values));
   const [profile, tls] = [values.profile === true, values.tls === true];
-  return { only, given, data, json, profile, tls, numbers: Object.fromEntries(read) };
+  const baseline = typeof values.baseline === 'string' ? resolve(values.baseline) : undefined;
+  if (baseline !== undefined && ![launcherOf(baseline), join(baseline, 'dist')].every(existsSync)) {
+    throw new Error(
+      `--baseline: ${baseline} is not a built checkout; run "npm ci" and "npm run build" in it`,
+    );
+  }
+  return { only, given, data, json, profile, tls, baseline, numbers: Object.fromEntries(read) };
 }
 
 /**
@@ -196,10 +248,9 @@ function numberFlag(name, text, { default: otherwise, max, whole = false, mayBeZ
  * @param {readonly string[]} names
  * @param {readonly string[]} onRequest
  * @param {Readonly<Record<string, NumberFlag>>} numbers
- * @param {string | undefined} profile
- * @param {boolean} tls
+ * @param {{ readonly profile: string | undefined, readonly tls: boolean, readonly baseline: boolean }} has
  */
-function usageOf(script, names, onRequest, numbers, profile, tls) {
+function usageOf(script, names, onRequest, numbers, { profile, tls, baseline }) {
   const lines = Object.entries(numbers).map(([name, { help, default: value }]) => {
     return [`--${name} N`, `${help} (default ${value})`];
   });
@@ -215,6 +266,8 @@ function usageOf(script, names, onRequest, numbers, profile, tls) {
   lines.push(['--json', 'print the results as JSON instead of a table']);
   if (profile !== undefined) lines.push(['--profile', profile]);
   if (tls) lines.push(['--tls', 'use TLS for all broker and client connections']);
+  if (baseline)
+    lines.push(['--baseline DIR', 'also run each case with the brokers of another built checkout']);
   lines.push(['--help', 'print this help']);
   const width = Math.max(...lines.map(([flag = '']) => flag.length));
   const drawn = lines.map(([flag = '', help]) => `  ${flag.padEnd(width)}  ${help}`.trimEnd());

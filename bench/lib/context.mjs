@@ -26,6 +26,7 @@
  * @typedef {object} Row
  * @property {string} case
  * @property {string} what
+ * @property {boolean} [baseline] Whether the row was measured with the brokers of the --baseline checkout.
  * @property {number} [per_second] Records per second for produce workloads, otherwise calls per second.
  * @property {number} [mb_per_second] Throughput in units of 10^6 bytes of record values.
  * @property {number} [p50_ms]
@@ -34,6 +35,10 @@
  * @property {number} [max_ms]
  * @property {number} [samples]
  * @property {number} [failed_calls] Number of client calls that failed between a fault and the cluster's recovery.
+ * @property {number} [elections] Total increase of the Raft terms.
+ * @property {number} [seconds] Duration of a catch-up.
+ * @property {number} [time_ratio] Duration of a catch-up, divided by the minimum that the link allows.
+ * @property {number} [sent_ratio] Bytes sent to a broker during a catch-up, divided by the bytes it was missing.
  * @property {number} [cpu_percent] CPU usage as a percentage of one core.
  * @property {number} [resident_mib]
  * @property {number} [resident_max_mib]

@@ -43,6 +43,9 @@ const ROUND_BUDGET_MS = 6_000;
  * @property {string} what Description of the fault from which the outage is measured.
  * @property {boolean} [planned] Whether this is a planned leadership transfer, during which no call should fail.
  * @property {Readonly<Record<string, string>>} [extra] Row titles for the measurements that `over` returns, by key.
+ * @property {number} [recordsBefore] Overrides `RECORDS_BEFORE`.
+ * @property {number} [roundBudgetMs] Overrides `ROUND_BUDGET_MS`.
+ * @property {(processes: Stage['processes']) => void} [prepare] Called once, after the topic has been created.
  * @property {(stage: Stage) => Injected} inject Injects the fault synchronously.
  */
 
@@ -55,14 +58,18 @@ export async function failoverRounds({ processes, rounds, progress }, fault) {
   const observer = await processes.client();
   const ref = await createTopic(observer, fault.name);
   const writer = new SteadyWriter(await processes.client(), ref);
-  await writer.more(RECORDS_BEFORE);
   const done = [];
-  const endMs = performance.now() + rounds * ROUND_BUDGET_MS;
-  while (done.length < rounds && performance.now() < endMs) {
-    progress(`${fault.name}: round ${done.length + 1} of ${rounds}`);
-    done.push(await oneRound({ processes, observer, ref, writer }, fault));
+  try {
+    fault.prepare?.(processes);
+    await writer.more(fault.recordsBefore ?? RECORDS_BEFORE);
+    const endMs = performance.now() + rounds * (fault.roundBudgetMs ?? ROUND_BUDGET_MS);
+    while (done.length < rounds && performance.now() < endMs) {
+      progress(`${fault.name}: round ${done.length + 1} of ${rounds}`);
+      done.push(await oneRound({ processes, observer, ref, writer }, fault));
+    }
+  } finally {
+    await writer.stop();
   }
-  await writer.stop();
   const verified = await writer.verify();
   const notes =
     done.length < rounds ? [`reached the time limit after ${done.length} of ${rounds} rounds`] : [];
@@ -82,7 +89,7 @@ export async function failoverRounds({ processes, rounds, progress }, fault) {
 async function oneRound({ processes, observer, ref, writer }, fault) {
   await allInSync(observer, ref);
   const calmFrom = writer.acknowledged.length;
-  await writer.more(RECORDS_BEFORE);
+  await writer.more(fault.recordsBefore ?? RECORDS_BEFORE);
   await pause(Math.random() * JITTER_MS);
   const { leader, term } = await allInSync(observer, ref);
   const leaderMib = processes.residentMib(leader);

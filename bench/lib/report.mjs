@@ -9,6 +9,10 @@ const FIGURES = /** @type {const} */ ([
   ['max ms', 'max_ms', 1],
   ['samples', 'samples', 0],
   ['failed calls', 'failed_calls', 0],
+  ['elections', 'elections', 0],
+  ['seconds', 'seconds', 1],
+  ['time / minimum', 'time_ratio', 2],
+  ['sent / missing', 'sent_ratio', 2],
   ['CPU %', 'cpu_percent', 1],
   ['MiB', 'resident_mib', 0],
   ['max MiB', 'resident_max_mib', 0],
@@ -44,7 +48,7 @@ export function asText(report) {
   const figures = FIGURES.filter(([, key]) => report.rows.some((row) => row[key] !== undefined));
   const head = ['case', 'measurement', ...figures.map(([title]) => title)];
   const lines = report.rows.map((row) => [
-    row.case,
+    row.baseline === true ? `${row.case} (baseline)` : row.case,
     row.what,
     ...figures.map(([, key, digits]) => figure(row[key], digits)),
   ]);

@@ -1,6 +1,6 @@
 /**
- * TCP proxies for simulating network partitions. Each broker's inter-broker listener has one proxy. Other brokers
- * connect to the broker through that proxy.
+ * TCP proxies for simulating network partitions and slow links. Each broker's inter-broker listener has one proxy.
+ * Other brokers connect to the broker through that proxy.
  *
  * To isolate a broker, the proxies pause all of its inbound and outbound connections. The traffic does not identify
  * the source broker of a connection, so the proxies look up the process that owns the remote socket
@@ -10,6 +10,7 @@ import { once } from 'node:events';
 import { connect as dial, createServer, type Server, type Socket } from 'node:net';
 import { splitAddress } from '../../base/config.js';
 import { invariant } from '../../base/invariant.js';
+import { type Bandwidth, DelayLine, SharedLink } from './link-shaping.js';
 import { localPortsOf } from './process-sockets.js';
 
 /**
@@ -30,6 +31,10 @@ interface Connection {
   /** Socket to the destination broker. Undefined if the connection was accepted during a network partition. */
   readonly outbound: Socket | undefined;
   held: boolean;
+  /** Limited link of the source broker, which carries the responses. */
+  sourceLink: SharedLink | undefined;
+  /** One function per direction that pauses or resumes reading, according to the current state. */
+  readonly updates: (() => void)[];
 }
 
 export class PeerProxies {
@@ -38,6 +43,9 @@ export class PeerProxies {
   /** Listening proxy servers, by broker ID. */
   readonly #servers = new Map<string, Server>();
   readonly #connections = new Set<Connection>();
+  /** Limited links, by the ID of the receiving broker. */
+  readonly #links = new Map<string, SharedLink>();
+  #oneWayMs = 0;
   #isolatedBroker: string | undefined;
   #bytes = 0;
   #chunks = 0;
@@ -88,6 +96,25 @@ export class PeerProxies {
   }
 
   /**
+   * Delays data, closes and resets by half of `roundTripMs` in each direction. TCP handshakes are not delayed. The
+   * value 0 removes the delay.
+   */
+  setRoundTrip(roundTripMs: number): void {
+    this.#oneWayMs = roundTripMs / 2;
+  }
+
+  /** Limits the total rate at which a broker receives data from all other brokers. Returns the limited link. */
+  limitBandwidth(id: string, bandwidth: Bandwidth): Pick<SharedLink, 'bytes'> {
+    const link = new SharedLink(bandwidth);
+    this.#links.set(id, link);
+    const dialled = this.#dialledBy(id);
+    for (const connection of this.#connections) {
+      if (dialled.has(connection.inbound.remotePort ?? 0)) connection.sourceLink = link;
+    }
+    return link;
+  }
+
+  /**
    * Isolates a broker by pausing all traffic to and from it. Existing connections stay open, and new connections
    * are accepted but receive no data. Only one broker can be isolated at a time.
    */
@@ -108,8 +135,7 @@ export class PeerProxies {
     for (const connection of this.#connections) {
       connection.held = false;
       if (connection.outbound === undefined) reset(connection.inbound);
-      connection.inbound.resume();
-      connection.outbound?.resume();
+      for (const update of connection.updates) update();
     }
   }
 
@@ -135,16 +161,14 @@ export class PeerProxies {
   #accept(to: string, inbound: Socket, target: { readonly host: string; readonly port: number }): void {
     const isCut = this.#isCut(to, inbound.remotePort ?? 0);
     const outbound = isCut ? undefined : dial({ ...target, allowHalfOpen: true, noDelay: true });
-    const connection: Connection = { to, inbound, outbound, held: isCut };
+    const sourceLink = [...this.#links].find(([id]) => this.#dialledBy(id).has(inbound.remotePort ?? 0))?.[1];
+    const connection: Connection = { to, inbound, outbound, held: isCut, sourceLink, updates: [] };
     this.#connections.add(connection);
     // Track the connection until both sockets are closed. Otherwise a paused socket could outlive the proxies.
     const forget = (): void => {
       if (inbound.destroyed && outbound?.destroyed !== false) this.#connections.delete(connection);
     };
-    inbound.once('close', () => {
-      outbound?.destroySoon();
-      forget();
-    });
+    inbound.once('close', forget);
     outbound?.once('close', forget);
     // Closing either socket closes the other socket. During a network partition, the sockets are paused, so the
     // close is not detected until the partition heals.
@@ -164,16 +188,27 @@ export class PeerProxies {
   }
 
   #forward(connection: Connection, from: Socket, to: Socket | undefined): void {
+    const isRequest = from === connection.inbound;
+    const update = (): void => {
+      if (connection.held || line.isFull || to?.writableNeedDrain === true) from.pause();
+      else from.resume();
+    };
+    const line = new DelayLine(update);
+    const send = (bytes: number, deliver: () => void): void => {
+      const link = isRequest ? this.#links.get(connection.to) : connection.sourceLink;
+      line.send(bytes, this.#oneWayMs, link, deliver);
+    };
+    connection.updates.push(update);
     from.on('data', (chunk: Buffer) => {
       this.#bytes += chunk.length;
       this.#chunks += 1;
-      if (to?.write(chunk) === false) from.pause();
+      send(chunk.length, () => to?.write(chunk));
+      update();
     });
-    to?.on('drain', () => {
-      if (!connection.held) from.resume();
-    });
-    from.on('end', () => to?.end());
-    from.on('error', () => reset(to));
+    to?.on('drain', update);
+    from.on('end', () => send(0, () => to?.end()));
+    from.on('error', () => send(0, () => reset(to)));
+    if (isRequest) from.once('close', () => send(0, () => to?.destroySoon()));
   }
 }
 
