@@ -220,7 +220,7 @@ export const ERROR_TABLE = {
     code: GRPC_CODE.RESOURCE_EXHAUSTED,
     outcome: 'NOT_APPLIED',
     retry: 'same_broker',
-    meaning: 'The total size of in-flight produce requests has reached the broker limit.',
+    meaning: 'The produce memory budget is exhausted, or the batch timed out in the broker queue.',
     action: 'Retry after a backoff, and reduce the produce rate.',
   },
   TOO_MANY_STREAMS: {

@@ -6,7 +6,7 @@ import { FetchFormat, FetchRequest, LogServiceService } from '../../gen/bellweth
 import { FETCH } from '../../src/kafka/protocol/apis.js';
 import { startCluster, type TestCluster } from '../../src/testing/test-cluster.js';
 import { RawClient } from '../kafka/raw-client.js';
-import { FETCH_BUDGET_BYTES } from '../../src/service/admission/fetch-memory-budget.js';
+import { MemoryPool } from '../../src/base/memory-pool.js';
 
 const ORDERS = { topic: 'orders', partition: 0 };
 const BATCH_BYTES = 1_000_000;
@@ -62,7 +62,7 @@ it('answers that nobody reads make those of others smaller, until their client i
   const request = requestSerialize(
     FetchRequest.fromPartial({ ...ORDERS, format: FetchFormat.RECORD_BATCHES }),
   );
-  for (let bytes = 0; bytes < FETCH_BUDGET_BYTES / 2; bytes += BATCH_BYTES) {
+  for (let bytes = 0; bytes < new MemoryPool().budgets.fetch.limitBytes / 2; bytes += BATCH_BYTES) {
     const stream = session.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' });
     stream.end(Buffer.concat([Buffer.from([0, 0, 0, 0, request.length]), request]));
     await once(stream, 'response');

@@ -50,11 +50,6 @@ export const LIMITS = {
   /** Idle timeout for a partially received request. The request is aborted if no data arrives for this long. */
   partialRequestStallMsMax: 30_000,
   /**
-   * Maximum total memory for records in a broker's consume streams. Each stream gets an equal share. If the share
-   * is smaller than a batch, the stream reads one batch at a time.
-   */
-  consumeBytesMax: 134_217_728,
-  /**
    * Maximum total size of responses that clients have not read. Above this limit the broker closes stalled streams
    * (see `unreadStallMsMax`).
    */

@@ -3,7 +3,10 @@
 import type { Offset } from '../../records/offset.js';
 import type { Clock } from '../base/clock.js';
 
-/** Maximum number of long polls waiting on one partition. Further polls return immediately with no records. */
+/**
+ * Maximum number of `reached` calls waiting on one partition. Further calls return immediately. Consume streams and
+ * Kafka fetches use `add` and do not count, because the stream and connection limits bound them.
+ */
 const POLLS_MAX = 10_000;
 
 interface Poll {
@@ -14,6 +17,7 @@ interface Poll {
 export class OffsetPolls {
   readonly #clock: Clock;
   readonly #polls = new Set<Poll>();
+  #timedCount = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -36,9 +40,11 @@ export class OffsetPolls {
    * immediately if `POLLS_MAX` polls are already waiting.
    */
   reached(offset: Offset, waitMs: number, signal?: AbortSignal): Promise<void> {
-    if (this.#polls.size >= POLLS_MAX || signal?.aborted === true) return Promise.resolve();
+    if (this.#timedCount >= POLLS_MAX || signal?.aborted === true) return Promise.resolve();
+    this.#timedCount += 1;
     return new Promise((resolve) => {
       const finish = (): void => {
+        this.#timedCount -= 1;
         cancel();
         end();
         signal?.removeEventListener('abort', finish);

@@ -28,7 +28,7 @@ export class ConnectionWrites {
   readonly #connection: WritingConnection;
   readonly #waiting = new Map<number, (outcome: ProduceOutcome) => void>();
   #nextId = 0;
-  /** The produce stream. Opened on the first write, because the broker limits the number of open streams. */
+  /** The produce stream. Opened on the first write. */
   #stream: Promise<Stream> | undefined;
 
   constructor(service: Service, connection: WritingConnection) {
@@ -86,6 +86,7 @@ export class ConnectionWrites {
   #open(): Promise<Stream> {
     const connection = this.#connection;
     const client = {
+      ownsConnection: true,
       get isFull() {
         return connection.isFull;
       },

@@ -5,10 +5,12 @@ import type { Submitter } from '../../broker/metadata/submit.js';
 import { Callers } from './callers.js';
 import { ClientStreams } from './client-streams.js';
 import { HeldWrites } from './held-writes.js';
+import type { QueueBroker } from './produce-queue.js';
 import { ProducerIds } from './producer-ids.js';
 import { RecordChecks } from './record-checks.js';
 
 type AdmissionBroker = Submitter &
+  QueueBroker &
   Pick<Broker, 'decompress' | 'raftGroup' | 'log' | 'metrics' | 'onMetadata'>;
 
 export class ClientState {
@@ -20,7 +22,7 @@ export class ClientState {
 
   constructor(broker: AdmissionBroker) {
     const { id: self, clock, table, log, metrics } = broker;
-    this.streams = new ClientStreams(clock);
+    this.streams = new ClientStreams(broker);
     this.callers = new Callers({ clock, log, metrics });
     this.heldWrites = new HeldWrites({ self, table, groupOf: (id) => broker.raftGroup(id) });
     this.recordChecks = new RecordChecks(clock, broker.decompress);

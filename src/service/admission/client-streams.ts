@@ -4,20 +4,16 @@
  */
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import type { Clock } from '../../broker/base/clock.js';
 import { ConsumeMemoryBudget } from './consume-memory-budget.js';
 import { FetchMemoryBudget } from './fetch-memory-budget.js';
 import { LargeResponseQueue } from './large-response-queue.js';
+import { ProduceQueue, type QueueBroker } from './produce-queue.js';
 
 /**
- * Maximum total size of the record batches in a broker's in-flight produce requests. Requests that would exceed
- * this limit are rejected.
+ * A broker accepts one gRPC stream for this many bytes of the `produce` or `consume` memory budget. The limit bounds
+ * the memory of the stream objects. An idle stream uses none of the budget itself.
  */
-export const IN_FLIGHT_BYTES_MAX = 134_217_728;
-/** Maximum number of open produce streams on one broker. */
-const PRODUCE_STREAMS_MAX = 1_000;
-/** Maximum number of open consume streams on one broker. */
-const CONSUME_STREAMS_MAX = 1_000;
+const BUDGET_BYTES_PER_STREAM = 4_096;
 
 /** The shutdown callbacks of a client stream. */
 export interface ClientStream {
@@ -32,6 +28,8 @@ export class OpenStreams {
   readonly #kind: string;
   readonly #max: number;
   readonly #open = new Set<ClientStream>();
+  /** Number of open streams that count against `#max`. */
+  #limitedCount = 0;
   #closeError: BellwetherError | undefined;
 
   constructor(what: string, max: number) {
@@ -46,14 +44,16 @@ export class OpenStreams {
   /**
    * Registers a stream and returns a function that unregisters it.
    *
+   * @param isLimited False for a stream that is already bounded by a listener's connection limit.
    * @throws BellwetherError TOO_MANY_STREAMS, or the error that was passed to `stop` or `fail`.
    */
-  add(stream: ClientStream): () => void {
+  add(stream: ClientStream, isLimited = true): () => void {
     if (this.#closeError !== undefined) throw this.#closeError;
-    if (this.#open.size >= this.#max) throw tooManyStreams(this.#kind, this.#max);
+    if (isLimited && this.#limitedCount >= this.#max) throw tooManyStreams(this.#kind, this.#max);
     this.#open.add(stream);
+    if (isLimited) this.#limitedCount += 1;
     return () => {
-      this.#open.delete(stream);
+      if (this.#open.delete(stream) && isLimited) this.#limitedCount -= 1;
     };
   }
 
@@ -69,68 +69,50 @@ export class OpenStreams {
 }
 
 export class ClientStreams {
-  readonly produce = new OpenStreams('produce', PRODUCE_STREAMS_MAX);
-  readonly consume = new OpenStreams('consume', CONSUME_STREAMS_MAX);
+  readonly produce: OpenStreams;
+  readonly consume: OpenStreams;
+  readonly produceQueue: ProduceQueue;
   readonly consumeBudget: ConsumeMemoryBudget;
   readonly fetchBudget: FetchMemoryBudget;
   readonly largeResponses: LargeResponseQueue;
-  /**
-   * Total size of the record batches in produce requests that are awaiting a response. Includes streaming and unary
-   * requests.
-   */
-  inFlightBytes = 0;
 
-  constructor(clock: Clock) {
-    this.consumeBudget = new ConsumeMemoryBudget(clock);
-    this.fetchBudget = new FetchMemoryBudget(clock);
-    this.largeResponses = new LargeResponseQueue(clock);
+  constructor(broker: QueueBroker) {
+    const { clock, tasks } = broker;
+    const { produce, consume, fetch } = broker.memory.budgets;
+    this.produce = new OpenStreams('produce', Math.floor(produce.limitBytes / BUDGET_BYTES_PER_STREAM));
+    this.consume = new OpenStreams('consume', Math.floor(consume.limitBytes / BUDGET_BYTES_PER_STREAM));
+    this.produceQueue = new ProduceQueue(broker);
+    this.consumeBudget = new ConsumeMemoryBudget(consume, tasks);
+    this.fetchBudget = new FetchMemoryBudget(fetch, clock);
+    this.largeResponses = new LargeResponseQueue(tasks);
+  }
+
+  /** Total size of the record batches in unary and streaming produce requests that are in flight. */
+  get inFlightBytes(): number {
+    return this.produceQueue.batchBytes;
   }
 
   /** Closes all streams gracefully and rejects new ones. Called when the broker shuts down. */
   stop(error: BellwetherError): void {
     this.produce.stop(error);
+    this.produceQueue.stop(error);
     this.consume.stop(error);
   }
 
   /** Closes all streams immediately and rejects new ones. Called when the broker has failed. */
   fail(error: BellwetherError): void {
     this.produce.fail(error);
+    this.produceQueue.stop(error);
     this.consume.fail(error);
-  }
-
-  /**
-   * Runs `work` and counts `bytes` as in flight until `work` completes.
-   *
-   * @throws BellwetherError UNANSWERED_BYTES_EXCEEDED if the in-flight limit would be exceeded. A request is always
-   * admitted if no other request is in flight.
-   */
-  async withInFlightBytes<T>(bytes: number, work: () => Promise<T>): Promise<T> {
-    const total = this.inFlightBytes + bytes;
-    if (this.inFlightBytes > 0 && total > IN_FLIGHT_BYTES_MAX) throw tooManyBytes(total);
-    this.inFlightBytes = total;
-    try {
-      return await work();
-    } finally {
-      this.inFlightBytes -= bytes;
-    }
   }
 }
 
 function tooManyStreams(what: string, max: number): BellwetherError {
   return new BellwetherError(
     'TOO_MANY_STREAMS',
-    `this broker has reached its limit of ${String(max)} ${what} streams`,
+    `this broker has reached its limit of ${String(max)} ${what} streams: close unused clients or increase --memory-pool-bytes`,
     {
       metadata: { streams_max: String(max), kind: what },
     },
-  );
-}
-
-function tooManyBytes(bytes: number): BellwetherError {
-  const max = IN_FLIGHT_BYTES_MAX;
-  return new BellwetherError(
-    'UNANSWERED_BYTES_EXCEEDED',
-    `in-flight produce requests would total ${String(bytes)} bytes, which exceeds this broker's limit of ${String(max)} bytes`,
-    { metadata: { unanswered_bytes: String(bytes), max_bytes: String(max) } },
   );
 }

@@ -4,16 +4,15 @@
  * separate queue, so that caught-up consumers do not wait behind lagging consumers.
  */
 
+import type { MemoryBudget } from '../../base/memory-pool.js';
 import type { Clock } from '../../broker/base/clock.js';
 
-/** Maximum total size of the records in a broker's in-flight fetch responses. */
-export const FETCH_BUDGET_BYTES = 134_217_728;
 /** Fraction of the free memory budget that one fetch may use. */
 const FETCH_BUDGET_FRACTION = 1 / 16;
-/** Maximum size of a small fetch. Small fetches use their own queue and an additional memory budget. */
+/** Maximum size of a small fetch. Small fetches use their own queue and a reserved part of the budget. */
 export const SMALL_FETCH_BYTES_MAX = 65_536;
-/** Additional memory budget that only small fetches can use. */
-const SMALL_FETCH_BUDGET_BYTES = 16_777_216;
+/** Fraction of the memory budget that only small fetches can use. */
+const SMALL_FETCH_RESERVED_FRACTION = 1 / 8;
 /**
  * Maximum time that an unread response counts against the memory budget. The value is `unreadStallMsMax` plus two
  * intervals of the listener's stalled-client check.
@@ -38,6 +37,7 @@ interface Waiter {
 }
 
 export class FetchMemoryBudget {
+  readonly #memory: MemoryBudget;
   readonly #clock: Clock;
   /**
    * Separate FIFO queues for small and large fetches that are waiting for memory. Each open request has at most one
@@ -45,9 +45,9 @@ export class FetchMemoryBudget {
    */
   readonly #small = new Set<Waiter>();
   readonly #large = new Set<Waiter>();
-  #bytes = 0;
 
-  constructor(clock: Clock) {
+  constructor(memory: MemoryBudget, clock: Clock) {
+    this.#memory = memory;
     this.#clock = clock;
   }
 
@@ -56,7 +56,7 @@ export class FetchMemoryBudget {
    * therefore return less data instead of blocking.
    */
   get bytesPerFetchMax(): number {
-    const freeBytes = FETCH_BUDGET_BYTES - this.#bytes;
+    const freeBytes = this.#memory.freeBytes - this.#reservedBytes;
     return Math.max(SMALL_FETCH_BYTES_MAX, Math.floor(freeBytes * FETCH_BUDGET_FRACTION));
   }
 
@@ -86,16 +86,19 @@ export class FetchMemoryBudget {
     });
   }
 
+  get #reservedBytes(): number {
+    return this.#memory.limitBytes * SMALL_FETCH_RESERVED_FRACTION;
+  }
+
   #fits(bytes: number): boolean {
-    const extraBytes = bytes <= SMALL_FETCH_BYTES_MAX ? SMALL_FETCH_BUDGET_BYTES : 0;
-    return this.#bytes + bytes <= FETCH_BUDGET_BYTES + extraBytes;
+    return this.#memory.fits(bytes <= SMALL_FETCH_BYTES_MAX ? bytes : bytes + this.#reservedBytes);
   }
 
   #lease(reservedBytes: number): Lease {
     let heldBytes = reservedBytes;
-    this.#bytes += heldBytes;
+    this.#memory.add(heldBytes);
     const resize = (bytes: number): void => {
-      this.#bytes += bytes - heldBytes;
+      this.#memory.add(bytes - heldBytes);
       heldBytes = bytes;
       this.#admit();
     };

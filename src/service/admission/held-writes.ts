@@ -10,8 +10,6 @@ import type { LeaderTable } from '../../broker/base/leader-table.js';
 
 /** Maximum time that a produce request waits for a leader change to complete. */
 const DELAY_MS_MAX = 300;
-/** Maximum bytes of delayed produce requests across all partitions. Further requests are rejected immediately. */
-const DELAYED_BYTES_MAX = 67_108_864;
 
 export interface HeldWritesContext {
   readonly self: BrokerId;
@@ -21,31 +19,25 @@ export interface HeldWritesContext {
 
 export class HeldWrites {
   readonly #context: HeldWritesContext;
-  #bytes = 0;
 
   constructor(context: HeldWritesContext) {
     this.#context = context;
   }
 
   /**
-   * Delays a write of `bytes` bytes if the partition's leader is changing. The returned promise resolves when a
-   * leader accepts writes, or after at most `DELAY_MS_MAX`. Returns undefined if no delay is needed or the write
-   * would exceed `DELAYED_BYTES_MAX`.
+   * Delays a write if the partition's leader is changing. The returned promise resolves when a leader accepts
+   * writes, or after at most `DELAY_MS_MAX`. Returns undefined if no delay is needed. A delayed write keeps its
+   * reservation in the `produce` memory budget.
    */
-  hold(id: RaftGroupId, bytes: number, timeoutMs: number): Promise<void> | undefined {
+  hold(id: RaftGroupId, timeoutMs: number): Promise<unknown> | undefined {
     const { self, table } = this.#context;
     const group = this.#context.groupOf(id);
     if (group === undefined || !this.#isLeaderChanging(group)) return undefined;
-    if (this.#bytes + bytes > DELAYED_BYTES_MAX) return undefined;
-    this.#bytes += bytes;
-    const arrived = table.waitFor(
+    return table.waitFor(
       id,
       Math.min(timeoutMs, DELAY_MS_MAX),
       ({ leader }) => leader !== self || acceptsWrites(group),
     );
-    return arrived.then(() => {
-      this.#bytes -= bytes;
-    });
   }
 
   /**

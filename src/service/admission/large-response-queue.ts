@@ -1,18 +1,17 @@
 /**
- * Builds large responses sequentially, one chunk per event loop iteration. Building them concurrently could hold a
- * thousand descriptions of a large topic in memory at once. Every iteration would also have to process one chunk
- * per response.
+ * Builds large responses sequentially, one chunk per scheduler task. Building them concurrently could hold a thousand
+ * descriptions of a large topic in memory at once.
  */
 
-import type { Clock } from '../../broker/base/clock.js';
+import type { TaskScheduler } from '../../base/task-scheduler.js';
 
 export class LargeResponseQueue {
-  readonly #clock: Clock;
+  readonly #tasks: TaskScheduler;
   /** Callbacks of the waiting responses, in execution order. Each open request has at most one entry. */
   readonly #waiting: (() => void)[] = [];
 
-  constructor(clock: Clock) {
-    this.#clock = clock;
+  constructor(tasks: TaskScheduler) {
+    this.#tasks = tasks;
   }
 
   /**
@@ -27,9 +26,10 @@ export class LargeResponseQueue {
   }
 
   #scheduleNext(): void {
-    this.#clock.defer(() => {
+    const resumeFirst = (): void => {
       this.#waiting.shift()?.();
       if (this.#waiting.length > 0) this.#scheduleNext();
-    });
+    };
+    this.#tasks.enqueue('client', resumeFirst, this);
   }
 }

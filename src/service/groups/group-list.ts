@@ -35,13 +35,13 @@ const EMPTY_SUMMARY = { state: undefined, memberCount: 0, partitionCount: 0, lag
 /** Groups of one page at most. */
 const PAGE_SIZE_MAX = 1_000;
 
-/** Entries that are looked at in one turn of the event loop. */
-const ENTRIES_PER_ITERATION = 20_000;
+/** Number of committed offsets to scan per scheduler task. */
+const ENTRIES_PER_TASK = 1_000;
 
 export async function listGroups(
   broker: GroupsBroker,
   { pageSize = PAGE_SIZE_MAX, pageToken }: ListGroupsRequest,
-  { access }: Call,
+  { access, caller }: Call,
 ): Promise<GroupPage> {
   checkInt('page_size', pageSize, 1, PAGE_SIZE_MAX);
   const page = new Page(pageToken, pageSize);
@@ -57,10 +57,7 @@ export async function listGroups(
       const found = shard ? { state, memberCount } : { partitionCount: 1, lag, committedAtMs };
       if (access.may('describeGroup', name)) page.add({ ...EMPTY_SUMMARY, group: name, ...found });
       scanned += 1;
-      if (scanned % ENTRIES_PER_ITERATION !== 0) continue;
-      await new Promise<void>((resolve) => {
-        broker.clock.defer(resolve);
-      });
+      if (scanned % ENTRIES_PER_TASK === 0) await broker.tasks.turn('client', caller.address);
     }
   }
   return page.take();

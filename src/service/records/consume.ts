@@ -71,7 +71,7 @@ type LeaderLocation = 'here' | 'elsewhere' | 'nowhere';
 export async function consume(
   broker: RecordsBroker,
   request: ConsumeRequest,
-  { access, clientState: { streams }, onAccessRevoked }: Call,
+  { access, caller, clientState: { streams }, onAccessRevoked }: Call,
 ): Promise<void> {
   const { start, endOffset, bytesMax, sink } = request;
   checkPartitionRef(request);
@@ -87,7 +87,7 @@ export async function consume(
     reader.wake();
   });
   try {
-    await reader.run(sink);
+    await reader.run(sink, caller.address);
   } finally {
     unwatch();
     unsubscribe();
@@ -150,7 +150,8 @@ class Reader implements ClientStream {
     });
   }
 
-  async run(sink: ConsumeSink): Promise<void> {
+  /** @param address Address of the client. The streams of one connection share their turns in the task scheduler. */
+  async run(sink: ConsumeSink, address: string): Promise<void> {
     const { endOffset = Infinity, untilEnd } = this.#request;
     let replica = this.#replica();
     let offset = await this.#start();
@@ -160,6 +161,8 @@ class Reader implements ClientStream {
     replica.checkOffset(offset);
     const topicId = this.#broker.cluster.state.topicId(this.#request.topic);
     sink.send({ batches: [], highWatermark, logStartOffset }, offset, end, topicId);
+    const { consumeBudget: budget } = this.#streams;
+    let hasTurn = false;
     while (!sink.isClosed && offset < end) {
       if (this.#closeError !== undefined) throw this.#closeError;
       this.#broker.checkServing();
@@ -168,18 +171,34 @@ class Reader implements ClientStream {
         await this.#waitForWakeup();
         continue;
       }
+      if (offset >= replica.log.highWatermark && !replica.group.isDropped) {
+        replica.checkOffset(offset);
+        budget.release(this);
+        await this.#waitForRecords(replica, offset);
+        continue;
+      }
       const delayMs = this.#access.throttle.delayMs('read');
       if (delayMs > 0) {
+        budget.release(this);
         const cancel = this.#broker.clock.schedule(delayMs, () => this.wake());
         await this.#waitForWakeup();
         cancel();
         continue;
       }
-      const { consumeBudget: budget } = this.#streams;
+      budget.activate(this);
+      const turn: Promise<void> | undefined = hasTurn
+        ? undefined
+        : this.#broker.tasks.turn('client', address);
+      hasTurn = true;
+      if (turn !== undefined) {
+        await turn;
+        continue;
+      }
       if (!budget.tryAcquire(this)) {
         await this.#waitForWakeup();
         continue;
       }
+      hasTurn = false;
       const fetched = await replica.fetch(offset, this.#bytesMax());
       const bytes = bytesOf(fetched);
       budget.completeRead(this, bytes);
@@ -234,14 +253,13 @@ class Reader implements ClientStream {
   }
 
   /**
-   * Returns the maximum size of the next read. Each stream gets an equal share of the consume memory budget. The
+   * Returns the maximum size of the next read. Each active stream gets an equal share of the consume memory budget. The
    * request's size limit and the caller's quota can reduce that share.
    */
   #bytesMax(): number {
-    const share = Math.floor(LIMITS.consumeBytesMax / this.#streams.consume.count);
     return Math.min(
       this.#request.bytesMax ?? LIMITS.fetchBytesDefault,
-      share,
+      this.#streams.consumeBudget.bytesPerReadMax,
       this.#access.throttle.bytesMax,
     );
   }

@@ -5,22 +5,13 @@
 
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { WriteTimes } from '../../metrics/write-phases.js';
-import { appendBatch, recordAcknowledgement, type ProduceRequest } from './records.js';
+import { appendBatch, recordAcknowledgement, reserveBatch, type ProduceRequest } from './records.js';
 import type { Produced } from '../../broker/partition/partition-host.js';
 import { asInternalError } from '../../broker/base/errors.js';
 import type { ClientState } from '../admission/client-state.js';
+import { costOf, PRODUCE_LIMITS } from '../admission/produce-limits.js';
+import type { Reservation } from '../admission/produce-queue.js';
 import type { RecordsBroker } from './records-broker.js';
-
-/**
- * Maximum bytes of in-flight requests on one produce stream. At the limit, the broker pauses reading from the
- * stream.
- */
-const PRODUCE_STREAM_BYTES_MAX = 4_194_304;
-/**
- * Maximum number of in-flight requests on one produce stream. At the limit, the broker pauses reading from the
- * stream.
- */
-export const PRODUCE_STREAM_REQUESTS_MAX = 1_000;
 
 /** One produce request on a stream. `id` is the correlation ID that the client chose. */
 export interface LaneRequest {
@@ -31,8 +22,17 @@ export interface LaneRequest {
 
 export type ProduceOutcome = Produced | BellwetherError;
 
+/** The stream that the lanes belong to. */
+export interface LaneOwner {
+  /** Address of the client. The broker's capacity is shared fairly between addresses. */
+  readonly address: string;
+  /** Called exactly once for each write, with its result or error. */
+  respond(id: number, outcome: ProduceOutcome): void;
+  /** Called when `isFull` may have changed without a response. */
+  onBacklogChanged(): void;
+}
+
 interface Write extends LaneRequest {
-  readonly deadlineMs: number;
   readonly times: WriteTimes;
   outcome: ProduceOutcome | undefined;
 }
@@ -42,7 +42,7 @@ interface Lane {
   /** Writes that are awaiting a response, oldest first. */
   readonly inFlight: Write[];
   /** The in-flight writes that have not been submitted to the log yet. */
-  readonly waiting: Write[];
+  readonly waiting: { readonly write: Write; readonly reservation: Reservation }[];
   /** Whether a write is being appended. Later writes in the lane wait for that append, to preserve ordering. */
   isBusy: boolean;
   isAdvancing: boolean;
@@ -51,20 +51,17 @@ interface Lane {
 export class ProduceLanes {
   readonly #broker: RecordsBroker;
   readonly #clientState: ClientState;
-  readonly #respond: (id: number, outcome: ProduceOutcome) => void;
+  readonly #owner: LaneOwner;
   readonly #lanes = new Map<string, Lane>();
   #requests = 0;
   #bytes = 0;
+  /** Total cost of the writes that have not been appended yet. */
+  #backlogBytes = 0;
 
-  /** @param respond Called exactly once for each write, with its result or error. */
-  constructor(
-    broker: RecordsBroker,
-    clientState: ClientState,
-    respond: (id: number, outcome: ProduceOutcome) => void,
-  ) {
+  constructor(broker: RecordsBroker, clientState: ClientState, owner: LaneOwner) {
     this.#broker = broker;
     this.#clientState = clientState;
-    this.#respond = respond;
+    this.#owner = owner;
   }
 
   /** Number of writes that are awaiting a response. */
@@ -72,9 +69,17 @@ export class ProduceLanes {
     return this.#requests;
   }
 
-  /** Whether the stream has reached its limit of in-flight bytes or requests. */
+  /**
+   * Whether the broker should stop reading from the stream. An overloaded broker pauses the stream early, so that
+   * requests wait in the client. A backlog for a stalled partition does not pause it early, because that would also
+   * block the stream's other partitions.
+   */
   get isFull(): boolean {
-    return this.#bytes >= PRODUCE_STREAM_BYTES_MAX || this.#requests >= PRODUCE_STREAM_REQUESTS_MAX;
+    const { streamBytesMax, streamRequestsMax, streamBacklogBytesMax } = PRODUCE_LIMITS;
+    const { produceQueue } = this.#clientState.streams;
+    if (this.#bytes >= streamBytesMax || this.#requests >= streamRequestsMax) return true;
+    if (this.#requests > 0 && produceQueue.isMemoryLow) return true;
+    return this.#backlogBytes >= streamBacklogBytesMax && produceQueue.hasBacklog(this.#owner.address);
   }
 
   /**
@@ -82,19 +87,23 @@ export class ProduceLanes {
    * response is still sent in request order.
    */
   enqueue(laneRequest: LaneRequest, rejection?: BellwetherError): void {
-    const { topic, partition, batch } = laneRequest.request;
+    const { request } = laneRequest;
+    const { topic, partition, batch } = request;
     const lane = this.#lane(`${topic}/${String(partition)}`);
     const nowMs = this.#broker.clock.monotonicMs();
     const deadlineMs = nowMs + laneRequest.timeoutMs;
-    const write: Write = { deadlineMs, times: new WriteTimes(nowMs), outcome: undefined, ...laneRequest };
+    const write: Write = { times: new WriteTimes(nowMs), outcome: undefined, ...laneRequest };
     this.#requests += 1;
     this.#bytes += batch.length;
     lane.inFlight.push(write);
-    if (rejection !== undefined) {
-      this.#settle(lane, write, rejection);
+    const reservation =
+      rejection ?? reserveBatch(this.#broker, this.#clientState, this.#owner.address, request, deadlineMs);
+    if (reservation instanceof BellwetherError) {
+      this.#settle(lane, write, reservation);
       return;
     }
-    lane.waiting.push(write);
+    this.#backlogBytes += costOf(batch);
+    lane.waiting.push({ write, reservation });
     this.#advance(lane);
   }
 
@@ -114,53 +123,35 @@ export class ProduceLanes {
     if (lane.isAdvancing) return;
     lane.isAdvancing = true;
     while (!lane.isBusy) {
-      const write = lane.waiting.shift();
-      if (write === undefined) break;
-      lane.isBusy = true;
-      let isPassed = false;
-      const passed = (): void => {
-        if (isPassed) return;
-        isPassed = true;
-        lane.isBusy = false;
-        this.#advance(lane);
-      };
-      void this.#write(write, passed).then((outcome) => {
-        passed();
-        this.#settle(lane, write, outcome);
-      });
+      const next = lane.waiting.shift();
+      if (next === undefined) break;
+      this.#submit(lane, next.write, next.reservation);
     }
     lane.isAdvancing = false;
   }
 
-  /**
-   * Appends one write to the log, and retries while the partition is over its limit of uncommitted bytes. Calls
-   * `appended` as soon as the next write in the lane may start. Returns errors instead of throwing them.
-   */
-  async #write({ request, deadlineMs, times }: Write, appended: () => void): Promise<ProduceOutcome> {
-    const { clock } = this.#broker;
-    for (;;) {
-      const leftMs = Math.max(1, deadlineMs - clock.monotonicMs());
-      try {
-        return await appendBatch(this.#broker, this.#clientState, request, leftMs, times, appended);
-      } catch (error) {
-        if (!(error instanceof BellwetherError)) return asInternalError(error);
-        if (
-          error.reason !== 'UNCOMMITTED_BYTES_EXCEEDED' ||
-          !(await this.#waitForCommit(request, deadlineMs))
-        ) {
-          return error;
-        }
-      }
-    }
-  }
-
-  /** Waits until the partition commits more entries. Returns false if the deadline passes first. */
-  async #waitForCommit({ topic, partition }: ProduceRequest, deadlineMs: number): Promise<boolean> {
-    const { clock, cluster } = this.#broker;
-    const assignment = cluster.state.partition(topic, partition);
-    const log = assignment && this.#broker.replica(assignment.group);
-    const leftMs = deadlineMs - clock.monotonicMs();
-    return log !== undefined && leftMs > 0 && (await log.advanced(leftMs));
+  /** Submits one write. The lane stays busy until the write has been appended or has a result. */
+  #submit(lane: Lane, write: Write, reservation: Reservation): void {
+    const { request, times } = write;
+    lane.isBusy = true;
+    let isPassed = false;
+    const appended = (): void => {
+      if (isPassed) return;
+      isPassed = true;
+      this.#backlogBytes -= costOf(request.batch);
+      lane.isBusy = false;
+      this.#advance(lane);
+      this.#owner.onBacklogChanged();
+    };
+    const parked = (): void => this.#owner.onBacklogChanged();
+    const settle = (outcome: ProduceOutcome): void => {
+      appended();
+      this.#settle(lane, write, outcome);
+    };
+    appendBatch(this.#broker, this.#clientState, request, { reservation, times, appended, parked }).then(
+      settle,
+      (error: unknown) => settle(error instanceof BellwetherError ? error : asInternalError(error)),
+    );
   }
 
   /** Records a write's outcome, and sends the responses of all completed writes at the head of the lane. */
@@ -172,11 +163,12 @@ export class ProduceLanes {
       lane.inFlight.shift();
       this.#requests -= 1;
       this.#bytes -= first.request.batch.length;
-      this.#respond(first.id, first.outcome);
+      this.#owner.respond(first.id, first.outcome);
       this.#recordMetrics(first, first.outcome);
     }
     if (lane.inFlight.length === 0) this.#lanes.delete(lane.key);
   }
+
   #recordMetrics({ request, times }: Write, outcome: ProduceOutcome): void {
     const { metrics } = this.#broker;
     if (outcome instanceof BellwetherError) metrics.requestErrors.of({ reason: outcome.reason }).add();

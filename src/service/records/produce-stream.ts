@@ -17,6 +17,8 @@ const SHUTDOWN_IDLE_MS = 50;
 
 /** The client connection of a produce stream, implemented by the transport layer. */
 export interface ProducingClient {
+  /** Whether the stream is the only one on its connection. The connection limit then replaces the stream limit. */
+  readonly ownsConnection?: boolean;
   /** Whether the response buffer is full because the client is not reading. */
   readonly isFull: boolean;
   respond(id: number, outcome: ProduceOutcome): void;
@@ -34,10 +36,10 @@ export interface ProducingClient {
 export function openProduceStream(
   broker: RecordsBroker,
   client: ProducingClient,
-  { access, clientState, onAccessRevoked }: Call,
+  { access, caller, clientState, onAccessRevoked }: Call,
 ): ProduceStream {
-  const stream = new ProduceStream(broker, clientState, client, access);
-  const unregister = clientState.streams.produce.add(stream);
+  const stream = new ProduceStream(broker, clientState, client, access, caller.address);
+  const unregister = clientState.streams.produce.add(stream, client.ownsConnection !== true);
   const unsubscribe = onAccessRevoked((error) => stream.revoke(error));
   stream.onEnded(() => {
     unsubscribe();
@@ -63,14 +65,24 @@ class ProduceStream implements ClientStream {
   /** The authorization error, set when the client loses its permission to write. */
   #accessError: BellwetherError | undefined;
 
-  constructor(broker: RecordsBroker, clientState: ClientState, client: ProducingClient, access: Access) {
+  constructor(
+    broker: RecordsBroker,
+    clientState: ClientState,
+    client: ProducingClient,
+    access: Access,
+    address: string,
+  ) {
     this.#broker = broker;
     this.#access = access;
     this.#client = client;
-    this.#lanes = new ProduceLanes(broker, clientState, (id, outcome) => {
-      client.respond(id, outcome);
-      this.updateFlowControl();
-      if (this.#isHalfClosed || this.#accessError !== undefined) this.#closeWhenDrained();
+    this.#lanes = new ProduceLanes(broker, clientState, {
+      address,
+      respond: (id, outcome) => {
+        client.respond(id, outcome);
+        this.updateFlowControl();
+        if (this.#isHalfClosed || this.#accessError !== undefined) this.#closeWhenDrained();
+      },
+      onBacklogChanged: () => this.updateFlowControl(),
     });
   }
 
@@ -110,7 +122,7 @@ class ProduceStream implements ClientStream {
   /**
    * Applies backpressure by pausing or resuming reads from the stream. Reading is paused while any of these
    * conditions is true:
-   * - Too many writes are in flight.
+   * - Too many writes are in flight or waiting for admission.
    * - The response buffer is full.
    * - The client is throttled.
    * - The client is no longer authorized.

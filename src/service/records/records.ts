@@ -13,13 +13,8 @@ import { asOffset, type Offset } from '../../records/offset.js';
 import { WriteTimes } from '../../metrics/write-phases.js';
 import { hasAppendTimes, isCompacted } from '../../cluster/topic-config.js';
 import { LIMITS } from '../../broker/base/limits.js';
-import type {
-  Acks,
-  Fetched,
-  PartitionHost,
-  Produced,
-  ProduceOptions,
-} from '../../broker/partition/partition-host.js';
+import type { Acks, Fetched, PartitionHost, Produced } from '../../broker/partition/partition-host.js';
+import type { Reservation } from '../admission/produce-queue.js';
 import type { ProducerIdentity } from '../admission/producer-ids.js';
 import { invalidBatchError } from '../admission/record-checks.js';
 import { checkFeatureLevel, notEnoughInSync } from '../../broker/base/errors.js';
@@ -62,8 +57,11 @@ export async function produce(broker: RecordsBroker, request: ProduceRequest, ca
   const pause = applyThrottle(broker, 'write', call);
   const leftMs = typeof pause === 'number' ? pause : await pause;
   call.access.throttle.record('write', request.batch.length);
-  const times = new WriteTimes(broker.clock.monotonicMs());
-  const produced = await appendBatch(broker, call.clientState, request, leftMs, times);
+  const nowMs = broker.clock.monotonicMs();
+  const times = new WriteTimes(nowMs);
+  const reservation = reserveBatch(broker, call.clientState, call.caller.address, request, nowMs + leftMs);
+  if (reservation instanceof BellwetherError) throw reservation;
+  const produced = await appendBatch(broker, call.clientState, request, { reservation, times });
   recordAcknowledgement(broker, request, times, produced);
   return produced;
 }
@@ -84,25 +82,100 @@ export function recordAcknowledgement(
   if (slow !== undefined) log('slow write', { topic, partition, ...slow }, 'info');
 }
 
-/**
- * Appends a batch like `produce`, but without quota throttling or acknowledgement metrics. Calls `appended` once
- * the batch has a position in the log, so batches produced later are ordered after this batch. The callback may run
- * synchronously.
- */
-export async function appendBatch(
+/** Reserves memory for a batch, or returns the error to respond with. Pass the reservation to `appendBatch`. */
+export function reserveBatch(
+  broker: RecordsBroker,
+  { streams }: ClientState,
+  address: string,
+  request: ProduceRequest,
+  deadlineMs: number,
+): Reservation | BellwetherError {
+  const reservation = streams.produceQueue.reserve(address, request, deadlineMs);
+  if (reservation instanceof BellwetherError) recordRejection(broker, request, reservation);
+  return reservation;
+}
+
+export interface AppendOptions {
+  readonly reservation: Reservation;
+  readonly times: WriteTimes;
+  /**
+   * Called once the batch has a position in the log, so batches produced later are ordered after this batch. The
+   * callback may run synchronously.
+   */
+  readonly appended?: () => void;
+  /** Called when the batch begins to wait for its partition to commit earlier batches. */
+  readonly parked?: () => void;
+}
+
+/** Waits for admission and appends a batch like `produce`, but without quota throttling or acknowledgement metrics. */
+export function appendBatch(
   broker: RecordsBroker,
   clientState: ClientState,
   request: ProduceRequest,
-  timeoutMs: number,
-  times: WriteTimes,
-  appended?: () => void,
+  options: AppendOptions,
 ): Promise<Produced> {
+  return new Promise((resolve, reject) => {
+    clientState.streams.produceQueue.admit(options.reservation, {
+      start: (rejection) =>
+        void writeWithRetries(broker, clientState, request, options, rejection).then(resolve, reject),
+      parked: options.parked,
+    });
+  });
+}
+
+/**
+ * Retries a write while the partition is over Raft's limit of uncommitted bytes. Admission normally prevents that,
+ * but does not count other entries, such as offset commits.
+ *
+ * @param rejection The error to fail with if the batch was not admitted.
+ */
+async function writeWithRetries(
+  broker: RecordsBroker,
+  clientState: ClientState,
+  request: ProduceRequest,
+  options: AppendOptions,
+  rejection: BellwetherError | undefined,
+): Promise<Produced> {
+  const { reservation } = options;
   try {
-    return await write(broker, clientState, request, { timeoutMs, times, appended });
-  } catch (error) {
-    if (error instanceof BellwetherError) recordRejection(broker, request, error);
-    throw error;
+    if (rejection !== undefined) throw rejectUnadmitted(broker, request, rejection);
+    for (;;) {
+      try {
+        return await write(broker, clientState, request, options);
+      } catch (error) {
+        if (!(error instanceof BellwetherError)) throw error;
+        recordRejection(broker, request, error);
+        const isPartitionFull = error.reason === 'UNCOMMITTED_BYTES_EXCEEDED';
+        if (!isPartitionFull || !(await waitForCommit(broker, request, reservation.deadlineMs))) throw error;
+      }
+    }
+  } finally {
+    clientState.streams.produceQueue.finish(reservation);
   }
+}
+
+/** Returns `rejection`, or throws a more useful error if the request is invalid or belongs to another broker. */
+function rejectUnadmitted(
+  broker: RecordsBroker,
+  request: ProduceRequest,
+  rejection: BellwetherError,
+): BellwetherError {
+  recordRejection(broker, request, rejection);
+  checkPartitionRef(request);
+  leaderReplica(broker, request);
+  return rejection;
+}
+
+/** Waits until the partition commits more records. Returns false if the deadline passes first. */
+async function waitForCommit(
+  broker: RecordsBroker,
+  { topic, partition }: ProduceRequest,
+  deadlineMs: number,
+): Promise<boolean> {
+  const assignment = broker.cluster.state.partition(topic, partition);
+  const replica = assignment && broker.replica(assignment.group);
+  const leftMs = deadlineMs - broker.clock.monotonicMs();
+  return replica !== undefined && leftMs > 0 && (await replica.advanced(leftMs));
 }
 
 /**
@@ -126,10 +199,10 @@ async function write(
   broker: RecordsBroker,
   { streams, heldWrites, recordChecks }: ClientState,
   request: ProduceRequest,
-  { timeoutMs, times, appended }: Omit<ProduceOptions, 'acks'>,
+  { reservation, times, appended }: AppendOptions,
 ): Promise<Produced> {
-  const deadlineMs = broker.clock.monotonicMs() + timeoutMs;
-  times.admittedMs = deadlineMs - timeoutMs;
+  const { deadlineMs } = reservation;
+  times.admittedMs = broker.clock.monotonicMs();
   checkPartitionRef(request);
   broker.checkServing();
   broker.disk.checkWriteCapacity(broker.id);
@@ -149,35 +222,38 @@ async function write(
       'to produce records compressed with snappy or LZ4',
     );
   }
-  return streams.withInFlightBytes(request.batch.length, async () => {
-    const held = heldWrites.hold(assignment.group, request.batch.length, timeoutMs);
-    if (held !== undefined) {
-      await held;
-      times.admittedMs = broker.clock.monotonicMs();
-      broker.checkServing();
-    }
-    let partition = leaderReplica(broker, request);
-    let { maxTimestampMs } = verdict;
-    const checked = recordChecks.check(assignment.group, request.batch, verdict, deadlineMs);
-    if (checked !== undefined) {
-      maxTimestampMs = await checked;
-      broker.checkServing();
-      partition = leaderReplica(broker, request);
-    }
-    if (request.acks === 'all') checkInSync(broker, partition, config.min_insync_replicas);
-    const appendedMs =
-      hasAppendTimes(config) || hasLogAppendTime(header) ? Math.floor(broker.clock.wallMs()) : undefined;
-    if (appendedMs !== undefined) stampAppendTime(request.batch, appendedMs);
-    // Correct the maximum timestamp in the batch header to match the records. As in Kafka, retention and timestamp
-    // lookups rely on that field.
-    else if (maxTimestampMs !== header.maxTimestampMs) stampMaxTimestamp(request.batch, maxTimestampMs);
-    const { acks } = request;
-    const leftMs = deadlineMs - broker.clock.monotonicMs();
-    const options = { acks, timeoutMs: leftMs, times, appended };
-    const produced = await partition.produce(request.batch, header, options);
-    if (acks !== 'none') broker.leadership.acknowledged(partition.group.id, produced.term);
-    return appendedMs === undefined || produced.isDuplicate ? produced : { ...produced, appendedMs };
-  });
+  const held = heldWrites.hold(assignment.group, deadlineMs - times.admittedMs);
+  if (held !== undefined) {
+    await held;
+    times.admittedMs = broker.clock.monotonicMs();
+    broker.checkServing();
+  }
+  let partition = leaderReplica(broker, request);
+  let { maxTimestampMs } = verdict;
+  const checked = recordChecks.check(assignment.group, request.batch, verdict, deadlineMs);
+  if (checked !== undefined) {
+    maxTimestampMs = await checked;
+    broker.checkServing();
+    partition = leaderReplica(broker, request);
+  }
+  if (request.acks === 'all') checkInSync(broker, partition, config.min_insync_replicas);
+  const appendedMs =
+    hasAppendTimes(config) || hasLogAppendTime(header) ? Math.floor(broker.clock.wallMs()) : undefined;
+  if (appendedMs !== undefined) stampAppendTime(request.batch, appendedMs);
+  // Correct the maximum timestamp in the batch header to match the records. As in Kafka, retention and timestamp
+  // lookups rely on that field.
+  else if (maxTimestampMs !== header.maxTimestampMs) stampMaxTimestamp(request.batch, maxTimestampMs);
+  const { acks } = request;
+  const leftMs = deadlineMs - broker.clock.monotonicMs();
+  const { group } = partition;
+  const onAppended = (): void => {
+    streams.produceQueue.appended(reservation, group);
+    appended?.();
+  };
+  const options = { acks, timeoutMs: leftMs, times, appended: onAppended };
+  const produced = await partition.produce(request.batch, header, options);
+  if (acks !== 'none') broker.leadership.acknowledged(partition.group.id, produced.term);
+  return appendedMs === undefined || produced.isDuplicate ? produced : { ...produced, appendedMs };
 }
 
 /**

@@ -7,7 +7,7 @@ import type { ClientState } from '../admission/client-state.js';
 import type { TopicsBroker } from './topics-broker.js';
 
 /**
- * Maximum number of partitions to describe per event loop iteration. Without this limit, describing a topic with
+ * Maximum number of partitions to describe per scheduler task. Without this limit, describing a topic with
  * thousands of partitions would block the event loop and delay writes.
  */
 const PARTITIONS_PER_CHUNK = 500;
@@ -37,7 +37,7 @@ export class TopicDescriber {
   readonly #broker: TopicsBroker;
   readonly #clientState: ClientState;
   readonly #signal: AbortSignal | undefined;
-  /** Number of partitions that can still be described in the current event loop iteration. */
+  /** Number of partitions that can still be described in the current chunk. */
   #left = PARTITIONS_PER_CHUNK;
   #hasStarted = false;
 

@@ -1,14 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import {
-  type ClientStream,
-  ClientStreams,
-  OpenStreams,
-  IN_FLIGHT_BYTES_MAX,
-} from '../../../src/service/admission/client-streams.js';
+import { type ClientStream, OpenStreams } from '../../../src/service/admission/client-streams.js';
 import { shuttingDown } from '../../../src/broker/base/errors.js';
 import type { BellwetherError } from '../../../src/errors/bellwether-error.js';
-import { ManualClock } from '../../broker/manual-clock.js';
-import { rejection } from '../../broker/outcomes.js';
 
 class Stream implements ClientStream {
   readonly ends: string[] = [];
@@ -34,6 +27,15 @@ describe('OpenStreams', () => {
     expect(streams.count).toBe(2);
   });
 
+  it('does not limit streams that have their own connection', () => {
+    const streams = new OpenStreams('produce', 1);
+    const leave = streams.add(new Stream(), false);
+    streams.add(new Stream());
+    streams.add(new Stream(), false);
+    leave();
+    expect(() => streams.add(new Stream())).toThrow('limit of 1 produce streams');
+  });
+
   it('tells those that are open of the end of the broker, and takes none after it', () => {
     const streams = new OpenStreams('consume', 2);
     const [gone, open] = [new Stream(), new Stream()];
@@ -42,17 +44,5 @@ describe('OpenStreams', () => {
     streams.stop(shuttingDown('n1'));
     expect([gone.ends, open.ends]).toEqual([[], ['stop SHUTTING_DOWN']]);
     expect(() => streams.add(new Stream())).toThrow('broker n1 is shutting down');
-  });
-});
-
-describe('ClientStreams', () => {
-  it('counts bytes while they are held, and refuses what is too much, but not one alone', async () => {
-    const streams = new ClientStreams(new ManualClock());
-    await streams.withInFlightBytes(IN_FLIGHT_BYTES_MAX + 1, async () => {
-      const more = rejection(streams.withInFlightBytes(1, () => Promise.resolve()));
-      expect((await more).reason).toBe('UNANSWERED_BYTES_EXCEEDED');
-    });
-    await streams.withInFlightBytes(1, () => Promise.resolve());
-    expect(streams.inFlightBytes).toBe(0);
   });
 });

@@ -6,49 +6,66 @@ import {
   ConsumeMemoryBudget,
   type Holder,
 } from '../../../src/service/admission/consume-memory-budget.js';
-import { LIMITS } from '../../../src/broker/base/limits.js';
+import { MemoryBudget } from '../../../src/base/memory-pool.js';
+import { TaskScheduler } from '../../../src/base/task-scheduler.js';
 import { ManualClock } from '../../broker/manual-clock.js';
+import { settled } from '../../broker/outcomes.js';
 import { BATCH_BYTES_MAX } from '../../../src/base/limits.js';
 
-const FIT = LIMITS.consumeBytesMax / BATCH_BYTES_MAX;
+const FIT = 128;
 
-it('lets in as many as there is room for, a few in each turn, and the next when one has read', () => {
+function setUp() {
   const clock = new ManualClock();
-  const room = new ConsumeMemoryBudget(clock);
-  const inside: Holder[] = [];
-  let inTurn = 0;
-  const begin = (): Holder => {
+  const memory = new MemoryBudget(FIT * BATCH_BYTES_MAX);
+  const budget = new ConsumeMemoryBudget(memory, new TaskScheduler(clock));
+  const drain = async (): Promise<void> => {
+    do await settled();
+    while (clock.runDeferred() > 0);
+  };
+  return { memory, budget, drain };
+}
+
+it('admits waiting streams in arrival order until the budget is exhausted', async () => {
+  const { memory, budget, drain } = setUp();
+  const admitted: Holder[] = [];
+  const holders = Array.from({ length: 1_000 }, () => {
     const holder: Holder = {
       wake() {
-        if (!room.tryAcquire(holder)) return;
-        inTurn += 1;
-        inside.push(holder);
-        room.completeRead(holder, BATCH_BYTES_MAX);
+        expect(budget.tryAcquire(holder)).toBe(true);
+        admitted.push(holder);
+        budget.completeRead(holder, BATCH_BYTES_MAX);
       },
     };
     return holder;
-  };
-  const holders = Array.from({ length: 1_000 }, begin);
-  const [first] = holders;
-  expect(room.tryAcquire(first!)).toBe(true);
-  for (const holder of holders.slice(1)) holder.wake();
-  room.completeRead(first!, BATCH_BYTES_MAX);
-  for (let turn = 0; turn < 1_000; turn++) {
-    inTurn = 0;
-    clock.runDeferred();
-    expect(inTurn).toBeLessThanOrEqual(CONSUME_READS_MAX);
-  }
-  expect(inside.length + 1).toBe(FIT);
-  room.release(first!);
-  clock.runDeferred();
-  expect(inside.length).toBe(FIT);
+  });
+  const first = holders.filter((holder) => budget.tryAcquire(holder));
+  expect(first.length).toBe(CONSUME_READS_MAX);
+  for (const holder of first) holder.wake();
+  await drain();
+  expect([admitted.length, memory.freeBytes]).toEqual([FIT, 0]);
+  budget.release(holders[0]!);
+  await drain();
+  expect(admitted.map((holder) => holders.indexOf(holder))).toEqual([...Array(FIT + 1).keys()]);
+  for (const holder of holders) budget.release(holder);
+  expect(memory.usedBytes).toBe(0);
 });
 
-it('asks nobody to wait while there is room', () => {
-  const room = new ConsumeMemoryBudget(new ManualClock());
+it('does not make a stream wait while memory is free', () => {
+  const { budget } = setUp();
   const holder = { wake: () => expect.unreachable() };
   for (let batch = 0; batch < 2 * FIT; batch++) {
-    expect(room.tryAcquire(holder)).toBe(true);
-    room.completeRead(holder, BATCH_BYTES_MAX);
+    expect(budget.tryAcquire(holder)).toBe(true);
+    budget.completeRead(holder, BATCH_BYTES_MAX);
   }
+});
+
+it('leaves memory for a new stream after 50 groups have stopped reading 100 partitions', () => {
+  const { budget } = setUp();
+  const newHolder = (): Holder => ({ wake: () => undefined });
+  for (let stream = 0; stream < 5_000; stream++) {
+    const holder = newHolder();
+    expect(budget.tryAcquire(holder)).toBe(true);
+    budget.completeRead(holder, Math.min(BATCH_BYTES_MAX, budget.bytesPerReadMax));
+  }
+  expect(budget.tryAcquire(newHolder())).toBe(true);
 });

@@ -1,19 +1,22 @@
 import { describe, expect, it } from 'vitest';
 import {
   FETCH_LEASE_MS_MAX,
-  FETCH_BUDGET_BYTES,
   FetchMemoryBudget,
   SMALL_FETCH_BYTES_MAX,
 } from '../../../src/service/admission/fetch-memory-budget.js';
+import { MemoryBudget } from '../../../src/base/memory-pool.js';
 import { ManualClock } from '../../broker/manual-clock.js';
 import { settled, Watched } from '../../broker/outcomes.js';
 
+const LIMIT_BYTES = 134_217_728;
+/** The part of the budget that large fetches can use. */
+const FETCH_BUDGET_BYTES = (LIMIT_BYTES * 7) / 8;
 const LARGE_BYTES = 1_000_000;
 const WAIT_MS = 2 * FETCH_LEASE_MS_MAX;
 
 async function full() {
   const clock = new ManualClock();
-  const room = new FetchMemoryBudget(clock);
+  const room = new FetchMemoryBudget(new MemoryBudget(LIMIT_BYTES), clock);
   let deliver = (): void => undefined;
   const lease = await room.acquire(FETCH_BUDGET_BYTES, 0);
   lease!.retain(FETCH_BUDGET_BYTES, (listener) => (deliver = listener));

@@ -1,9 +1,10 @@
 import { expect, it } from 'vitest';
+import { TaskScheduler } from '../../../src/base/task-scheduler.js';
 import { systemClock } from '../../../src/broker/base/clock.js';
 import { LargeResponseQueue } from '../../../src/service/admission/large-response-queue.js';
 
 it('answers that are asked for together are made one after the other', async () => {
-  const answers = new LargeResponseQueue(systemClock);
+  const answers = new LargeResponseQueue(new TaskScheduler(systemClock));
   let made = '';
   const make = async (name: string): Promise<void> => {
     for (let piece = 0; piece < 3; piece++) {

@@ -89,6 +89,20 @@ describe('consume', () => {
     expect(client.baseOffsets).toEqual([0, 1]);
   });
 
+  it('gives a new stream its full share beside 1,500 idle streams', async () => {
+    const leader = await withRecords(0);
+    const { broker } = cluster.at(leader);
+    for (let i = 0; i < 10; i++) await cluster.produced(leader, 'orders', 'x'.repeat(50_000));
+    const idle = Array.from({ length: 1_500 }, () => streamFrom(leader, new Client(), { start: 10 }));
+    await cluster.run(10);
+    const client = new Client();
+    streamFrom(leader, client, { bytesMax: undefined });
+    await cluster.run(10);
+    expect([client.baseOffsets.length, client.messages]).toEqual([10, 2]);
+    expect(idle.every(({ now }) => now.state === 'pending')).toBe(true);
+    expect([broker.memory.budgets.consume.usedBytes, broker.tasks.queued('client')]).toEqual([0, 0]);
+  });
+
   it('sends nothing that is not committed', async () => {
     const leader = await withRecords(1);
     const client = new Client();
