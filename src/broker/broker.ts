@@ -45,6 +45,7 @@ import {
 } from './base/errors.js';
 import { BrokerListeners } from './listeners.js';
 import { Scheduler } from './multiraft/scheduler.js';
+import { MetadataBarrier } from './metadata/metadata-barrier.js';
 import { submitCommand } from './metadata/submit.js';
 import { VoteExchange } from './multiraft/vote-exchange.js';
 import { Workload } from './base/workload.js';
@@ -76,6 +77,7 @@ export class Broker {
   readonly balancer: Balancer;
   readonly readiness: Readiness;
   readonly features: FeatureLevels;
+  readonly metadataBarrier: MetadataBarrier = new MetadataBarrier(this);
   readonly leadership: Leadership;
   readonly votes: VoteExchange;
   readonly drain: Drain;
@@ -180,7 +182,7 @@ export class Broker {
       this.#follower.reassignment,
       { groupAdvanced: ({ id }) => (id === CLUSTER_GROUP ? this.#metadataGroupAdvanced() : undefined) },
     );
-    this.#listeners.onMetadata(this.#follower, this.leadership.watches);
+    this.#listeners.onMetadata(this.#follower, this.leadership.watches, this.metadataBarrier);
     this.#listeners.onStop(
       this.balancer,
       this.#follower,
@@ -407,14 +409,15 @@ export class Broker {
   }
 
   /**
-   * Checks that this broker is in contact with the controller. Without a controller, the local metadata may be
-   * stale. Call this method before reporting that a resource does not exist.
+   * Checks that this broker has caught up and is in contact with the controller. Otherwise, the local metadata may
+   * be stale. Call this method before reporting that a resource does not exist.
    *
    * @throws BellwetherError NO_LEADER, or NOT_LEADER with the controller as the leader hint
    */
   checkMetadataCurrent(): void {
     const hasController = this.table.leaderOf(CLUSTER_GROUP) !== undefined;
     if (this.cluster.state.clusterId === '' || !hasController) throw this.notControllerError();
+    this.metadataBarrier.checkCaughtUp();
   }
 
   /** Returns this broker's replica of a partition, or undefined if this broker does not host the partition. */

@@ -116,6 +116,8 @@ async function registerWithController(broker: Broker): Promise<boolean> {
         await registerViaPeers(broker, command);
       }
       await submitCommand(broker, command, LIMITS.defaultTimeoutMs);
+      broker.metadataBarrier.registrationApplied();
+      broker.readiness.update();
       // Status REPLACING means that this broker's disk was declared lost. The broker may rejoin after it has been
       // removed from all Raft groups.
       if (broker.cluster.state.brokers.get(id)?.status !== 'REPLACING') return true;

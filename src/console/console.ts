@@ -45,6 +45,8 @@ export interface ConsoleOptions {
   /** Host names that are accepted in the Host header. IP addresses are always accepted. */
   readonly hosts: ReadonlySet<string>;
   readonly identify: (caller: HttpCaller) => Visitor;
+  /** An unknown visitor is rejected only after the broker has caught up with the cluster metadata. */
+  readonly metadataBarrier: { wait(goal: 'metadata'): Promise<void>; checkCaughtUp(): void };
   readonly map: (caller: HttpCaller) => Promise<ClusterMap>;
   /** Maps a broker's peer address to its advertised client address. */
   readonly clientAddress: (peerAddress: string) => string;
@@ -88,13 +90,13 @@ export class Console implements Pick<Site, 'reply'> {
   async #handleApiRequest(request: HttpRequest, name: string): Promise<HttpResponse> {
     checkOrigin(request);
     const caller = { ...request.caller, ...requestToken(request) };
-    const visitor = this.#options.identify(caller);
+    const visitor = await this.#identify(caller, ({ isAdmitted }) => isAdmitted || name === 'login');
     /** All unauthenticated callers share one anonymous client, including callers with an invalid token. */
     const credentials = visitor.user === undefined ? {} : caller;
     if (request.method === 'POST') return this.#handlePost(request, name, credentials, visitor);
     if (request.method !== 'GET') throw notFound(request);
     if (name === 'session') return jsonResponse(this.#session(visitor));
-    checkAdmitted(visitor);
+    this.#checkAdmitted(visitor);
     if (name === 'map') return jsonResponse(await this.#options.map(caller));
     if (name === 'events') return this.#events(request, caller, credentials);
     if (name === 'download')
@@ -111,7 +113,7 @@ export class Console implements Pick<Site, 'reply'> {
     if (name === 'login') return this.#login(request);
     if (name === 'logout') return jsonResponse({ result: null }, tokenCookie(request, undefined));
     if (!isMethod(name)) throw notFound(request);
-    checkAdmitted(visitor);
+    this.#checkAdmitted(visitor);
     return this.#withClient(credentials, async (client) => {
       const { mayManage, clientAddress } = this.#options;
       const args = await readArguments(request, BODY_BYTES_MAX);
@@ -122,11 +124,35 @@ export class Console implements Pick<Site, 'reply'> {
 
   async #login(request: HttpRequest): Promise<HttpResponse> {
     const [token] = await readArguments(request, LOGIN_BYTES_MAX);
-    const visitor = typeof token === 'string' && this.#options.identify({ ...request.caller, token });
+    const visitor =
+      typeof token === 'string' &&
+      (await this.#identify(
+        { ...request.caller, token },
+        ({ user, isAdmitted }) => user !== undefined && isAdmitted,
+      ));
     if (visitor === false || visitor.user === undefined) {
+      this.#options.metadataBarrier.checkCaughtUp();
       throw new BellwetherError('UNAUTHENTICATED', 'the token is invalid or has been revoked');
     }
     return jsonResponse({ result: this.#session(visitor) }, tokenCookie(request, token));
+  }
+
+  /** Identifies a visitor. If `isAccepted` rejects the result, waits for the broker to catch up and tries again. */
+  async #identify(caller: HttpCaller, isAccepted: (visitor: Visitor) => boolean): Promise<Visitor> {
+    const visitor = this.#options.identify(caller);
+    if (isAccepted(visitor)) return visitor;
+    await this.#options.metadataBarrier.wait('metadata');
+    return this.#options.identify(caller);
+  }
+
+  #checkAdmitted({ user, isAdmitted }: Visitor): void {
+    if (isAdmitted) return;
+    this.#options.metadataBarrier.checkCaughtUp();
+    if (user !== undefined) {
+      throw new BellwetherError('PERMISSION_DENIED', `user ${user} has no permissions in this cluster`);
+    }
+    const message = 'authentication required: provide a valid token or client certificate';
+    throw new BellwetherError('UNAUTHENTICATED', message);
   }
 
   #session({ user, isAdmitted }: Visitor) {
@@ -195,15 +221,6 @@ function parseJson(text: string): unknown {
   } catch {
     return undefined;
   }
-}
-
-function checkAdmitted({ user, isAdmitted }: Visitor): void {
-  if (isAdmitted) return;
-  if (user !== undefined) {
-    throw new BellwetherError('PERMISSION_DENIED', `user ${user} has no permissions in this cluster`);
-  }
-  const message = 'authentication required: provide a valid token or client certificate';
-  throw new BellwetherError('UNAUTHENTICATED', message);
 }
 
 function notFound({ method, path }: HttpRequest): BellwetherError {

@@ -16,6 +16,7 @@ import type { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { TLSSocket } from 'node:tls';
+import { BellwetherError } from '../errors/bellwether-error.js';
 import { listenAt } from '../net/listen.js';
 import { userOfSocket } from '../security/identity.js';
 import type { Tls } from '../security/tls.js';
@@ -73,7 +74,10 @@ export interface Route {
    * authenticated user.
    */
   readonly isPublic?: boolean;
-  /** Returns whether the caller may access the route, or undefined if authorization is disabled. */
+  /**
+   * Returns whether the caller may access the route, or undefined if authorization is disabled. If it throws a
+   * retriable `BellwetherError`, the response status is 503.
+   */
   readonly allows?: (caller: HttpCaller) => boolean | undefined;
   readonly reply: () => HttpResponse;
 }
@@ -208,13 +212,13 @@ export class HttpServer {
     }
     const caller = callerOf(socket, headers.authorization);
     const isKnown = !caller.hasTls || caller.user !== undefined;
-    if (!(route.isPublic ?? route.allows?.(caller) ?? isKnown)) {
+    try {
+      if (route.isPublic ?? route.allows?.(caller) ?? isKnown) return route.reply();
       const body = 'access denied; provide the client certificate or token of an authorized user\n';
       return { status: 403, body };
-    }
-    try {
-      return route.reply();
     } catch (error) {
+      if (error instanceof BellwetherError && error.retryable)
+        return { status: 503, body: `${error.message}\n` };
       return this.#internalErrorResponse(error);
     }
   }

@@ -225,9 +225,10 @@ export class Connection {
         pending.isReady = true;
         this.#send();
       } catch (error) {
-        // UNAUTHENTICATED is not an internal error: the connection's credentials were revoked during the request.
-        const isRevoked = error instanceof BellwetherError && error.reason === 'UNAUTHENTICATED';
-        if (!isRevoked) this.#events.onInternalError(error);
+        // These are not internal errors: the credentials were revoked, or the broker cannot serve the request now.
+        const isExpected =
+          error instanceof BellwetherError && (error.reason === 'UNAUTHENTICATED' || error.retryable);
+        if (!isExpected) this.#events.onInternalError(error);
         this.destroy();
       }
     })();

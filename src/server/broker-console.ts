@@ -82,6 +82,7 @@ async function loadConsole({
     mayManage: config.console === 'manage',
     hosts: hostsOf(config),
     identify: (caller) => visitorOf(broker, clientState, caller),
+    metadataBarrier: broker.metadataBarrier,
     map: (caller) => service.clusterMap(caller, {}, { timeoutMs: CLUSTER_MAP_TIMEOUT_MS }),
     clientAddress: (peerAddress) => clientAddressOf(broker, peerAddress),
     connect,

@@ -31,7 +31,7 @@ import { type PeerService, RAFT_SERVICE } from '../rpc/peers/peer-service.js';
 import { addReflectionService } from '../rpc/reflection.js';
 import type { Tls } from '../security/tls.js';
 import { HttpServer } from '../http/http-server.js';
-import { STARTING_ROUTES } from '../http/routes.js';
+import { STARTING_ROUTES, STARTING_SITE } from '../http/routes.js';
 import type { Service } from '../service/service.js';
 import { serverOptions } from '../wire/channel-options.js';
 import type { MemoryPool } from '../base/memory-pool.js';
@@ -135,6 +135,7 @@ export async function openHttpListener(address: string, options: ListenerOptions
   const { closers, onInternalError } = options;
   const tls = isLoopback(address) ? undefined : options.tls;
   const server = new HttpServer(STARTING_ROUTES, { onInternalError, tls });
+  server.serve(STARTING_ROUTES, STARTING_SITE);
   closers.push(() => server.close());
   const port = await server.listen(address);
   const boundAddress = `${splitAddress(address).host}:${String(port)}`;

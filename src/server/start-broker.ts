@@ -49,6 +49,12 @@ import { DRAIN_MS_MAX } from '../broker/leadership/drain.js';
 import { MemoryPool } from '../base/memory-pool.js';
 import { TaskScheduler } from '../base/task-scheduler.js';
 
+/**
+ * Maximum time that a broker in a new cluster waits for the initial feature level before it serves Kafka clients. The
+ * wait is limited because another broker may not have started.
+ */
+const INITIAL_LEVEL_TIMEOUT_MS = 1_000;
+
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
 export interface StartOptions extends StorageOptions {
@@ -319,7 +325,8 @@ async function joinCluster(
   const isRegistered = await register(broker);
   broker.readiness.update();
   if (!isRegistered) return;
-  await broker.features.settled();
+  if (broker.features.isInitialUpgradePending)
+    await broker.metadataBarrier.wait('feature_level', INITIAL_LEVEL_TIMEOUT_MS);
   await broker.disk.space.firstCheck;
   if (!broker.isServing) return;
   kafka?.server.serve(service);

@@ -23,6 +23,7 @@ import {
 } from './cluster/leadership.js';
 import { openGroupStream } from './groups/group-stream.js';
 import { withRequestMetrics } from './call/request-metrics.js';
+import { holdDuringStartup } from './call/startup-hold.js';
 import { beginLogin, followLogin } from './auth/login.js';
 import type { Call, Caller, CallOptions } from './call/operation.js';
 import {
@@ -195,27 +196,34 @@ function bind<O extends Readonly<Record<string, Operation>>>(
   const bound = Object.entries(operations).map(([name, run]) => {
     const rule: Rule<never> = rules[name as keyof O];
     const call = withRequestMetrics(broker, name);
-    const operation = (caller: Caller, request: never, { timeoutMs, signal, onDelivered }: CallOptions) =>
-      call(() => {
-        check();
-        const authorize = (): Access => {
-          const access = accessOf(broker, clientState.callers, caller);
-          rule(access, request);
-          return access;
-        };
-        const onAccessRevoked: Call['onAccessRevoked'] = (end) =>
-          watchAuthorization(clientState, authorize, end);
-        return run(broker, request, {
-          caller,
-          clientState,
-          timeoutMs,
-          signal,
-          onDelivered,
-          advertisedListeners,
-          access: authorize(),
-          onAccessRevoked,
-        });
+    const attempt = (caller: Caller, request: never, options: CallOptions, timeoutMs: number): unknown => {
+      check();
+      const authorize = (): Access => {
+        const access = accessOf(broker, clientState.callers, caller);
+        rule(access, request);
+        return access;
+      };
+      const onAccessRevoked: Call['onAccessRevoked'] = (end) =>
+        watchAuthorization(clientState, authorize, end);
+      return run(broker, request, {
+        caller,
+        clientState,
+        timeoutMs,
+        signal: options.signal,
+        onDelivered: options.onDelivered,
+        advertisedListeners,
+        access: authorize(),
+        onAccessRevoked,
       });
+    };
+    const operation = (caller: Caller, request: never, options: CallOptions) =>
+      call(() =>
+        broker.metadataBarrier.isPassed
+          ? attempt(caller, request, options, options.timeoutMs)
+          : holdDuringStartup(broker, options.timeoutMs, (leftMs) =>
+              attempt(caller, request, options, leftMs),
+            ),
+      );
     return [name, operation];
   });
   return Object.fromEntries(bound) as Bound<O>;

@@ -65,6 +65,7 @@ export interface ReadinessBroker {
     /** Voters of the metadata group. Undefined before the broker has started. */
     readonly voters: readonly BrokerId[] | undefined;
   };
+  readonly metadataBarrier: { readonly isCaughtUp: boolean };
   isAlive(broker: BrokerId): boolean;
 }
 
@@ -157,7 +158,7 @@ export class Readiness {
     if (this.#failure !== undefined) add('FAILED', `the broker has failed: ${this.#failure.message}`);
     for (const [reason, text] of this.#offlineReplicas) add(reason, text);
     if (this.#draining) add('DRAINING', 'the broker is shutting down');
-    const registrationProblem = this.#unregistered();
+    const registrationProblem = this.#unregistered(lasts(this.#noControllerSinceMs));
     if (registrationProblem !== undefined) add('NOT_REGISTERED', registrationProblem);
     if (lasts(this.#noControllerSinceMs)) add('NO_CONTROLLER', 'the cluster has no active controller');
     if (lasts(this.#noQuorumSinceMs)) {
@@ -177,12 +178,15 @@ export class Readiness {
     return causes;
   }
 
-  #unregistered(): string | undefined {
-    const { id, options, cluster } = this.#broker;
+  #unregistered(isControllerMissing: boolean): string | undefined {
+    const { id, options, cluster, metadataBarrier } = this.#broker;
     const registered = cluster.state.brokers.get(id);
     if (registered === undefined) return `broker ${id} is not registered in the local cluster metadata`;
     if (registered.status === 'REPLACING') return "the broker's disk was declared lost";
-    if (registered.incarnation === options.incarnation) return undefined;
-    return "the broker's current data directory is not registered in the cluster metadata";
+    if (registered.incarnation !== options.incarnation)
+      return "the broker's current data directory is not registered in the cluster metadata";
+    // A broker without a controller cannot catch up, and already reports NO_CONTROLLER.
+    if (metadataBarrier.isCaughtUp || isControllerMissing) return undefined;
+    return 'the broker has not caught up with the cluster metadata since it started';
   }
 }

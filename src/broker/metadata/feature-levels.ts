@@ -18,13 +18,6 @@ import type { PeerIdentity } from '../base/peer-port.js';
 import type { FeatureLevelOptions } from '../base/broker-options.js';
 import { submitCommand, type Submitter } from './submit.js';
 
-/**
- * Maximum time that a broker in a new cluster waits for the initial feature level upgrade. After this timeout, the
- * broker starts serving anyway.
- */
-const INITIAL_LEVEL_TIMEOUT_MS = 1_000;
-/** Polling interval while waiting for the initial feature level upgrade of a new cluster. */
-const INITIAL_LEVEL_POLL_MS = 5;
 /** Backoff before retrying a failed attempt to record the active feature level in the data directory. */
 export const FEATURE_LEVEL_RETRY_MS = 5_000;
 
@@ -120,16 +113,11 @@ export class FeatureLevels {
   }
 
   /**
-   * Waits until a new cluster has activated this broker's feature level, so that the first client requests do not
-   * fail with FEATURE_LEVEL_TOO_LOW. A new cluster starts at `FEATURE_LEVEL_FIRST` and upgrades on a heartbeat
-   * tick. The wait times out after `INITIAL_LEVEL_TIMEOUT_MS`, because another broker may not have started.
+   * Whether a new cluster has yet to activate this broker's feature level. A new cluster starts at
+   * `FEATURE_LEVEL_FIRST`, and upgrades on the first heartbeat tick on which all of its brokers are running.
    */
-  async settled(): Promise<void> {
-    const { clock, state } = this.#context;
-    const deadlineMs = clock.monotonicMs() + INITIAL_LEVEL_TIMEOUT_MS;
-    while (this.#isNewCluster && state().featureLevel < this.own && clock.monotonicMs() < deadlineMs) {
-      await new Promise<void>((resolve) => clock.schedule(INITIAL_LEVEL_POLL_MS, resolve));
-    }
+  get isInitialUpgradePending(): boolean {
+    return this.#isNewCluster && this.#context.state().featureLevel < this.own;
   }
 
   /**

@@ -36,11 +36,12 @@ export const saslAuthenticate = serve(SASL_AUTHENTICATE, async ({ authBytes }, {
     };
   }
   try {
-    const { reply, caller } = login(authBytes);
+    const { reply, caller } = await login(authBytes);
     if (caller !== undefined) await completeAuthentication(connection, caller);
     return { errorCode: KAFKA_ERROR.NONE, authBytes: reply, sessionLifetimeMs: 0 };
   } catch (error) {
-    if (!(error instanceof BellwetherError)) throw error;
+    // SaslAuthenticate has no retriable error code. Close the connection instead, so that the client reconnects.
+    if (!(error instanceof BellwetherError) || error.retryable) throw error;
     await new Promise((resolve) => setTimeout(resolve, FAILED_AUTHENTICATION_DELAY_MS));
     connection.end();
     const errorCode = KAFKA_ERROR.SASL_AUTHENTICATION_FAILED;

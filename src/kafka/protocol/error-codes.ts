@@ -90,7 +90,7 @@ const CODES: Partial<Record<Reason, number>> = {
   FENCED_PRODUCER: KAFKA_ERROR.INVALID_PRODUCER_EPOCH,
   FENCED_GENERATION: KAFKA_ERROR.ILLEGAL_GENERATION,
   SHUTTING_DOWN: KAFKA_ERROR.NOT_LEADER_OR_FOLLOWER,
-  // A new cluster has a low feature level for a few milliseconds, so use a retriable code.
+  // The feature level rises when a rolling upgrade completes, so use a retriable code.
   FEATURE_LEVEL_TOO_LOW: KAFKA_ERROR.REQUEST_TIMED_OUT,
   STORAGE_FAILED: KAFKA_ERROR.KAFKA_STORAGE_ERROR,
   DISK_FULL: KAFKA_ERROR.KAFKA_STORAGE_ERROR,

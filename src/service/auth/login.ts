@@ -14,6 +14,9 @@ import type { AuthBroker } from './auth-broker.js';
 export const MECHANISMS = ['SCRAM-SHA-256', 'PLAIN'] as const;
 export type Mechanism = (typeof MECHANISMS)[number];
 
+/** Maximum size of a SASL message. A larger message fails authentication without being parsed. */
+const MESSAGE_BYTES_MAX = 65_536;
+
 /** The result of processing one SASL message from the client. */
 export interface LoginStep {
   readonly reply: Uint8Array;
@@ -24,9 +27,10 @@ export interface LoginStep {
 /**
  * Processes the next SASL message from the client.
  *
- * @throws BellwetherError UNAUTHENTICATED if authentication fails.
+ * @throws BellwetherError UNAUTHENTICATED if authentication fails, or NO_LEADER if the token is unknown and the
+ * broker has not caught up with the metadata.
  */
-export type Login = (message: Uint8Array) => LoginStep;
+export type Login = (message: Uint8Array) => Promise<LoginStep>;
 
 /** The result of checking one SASL message against the user's tokens. */
 interface Proof {
@@ -45,8 +49,15 @@ export function beginLogin(
 ): Login {
   const tokensOf: TokensOf = (user) => broker.cluster.state.users.get(user)?.tokens ?? [];
   const prove = mechanism === 'PLAIN' ? plain(tokensOf) : scram(tokensOf);
-  return (message) => {
-    const { user, token, reply } = prove(decodeUtf8(message));
+  return async (message) => {
+    const text = message.length > MESSAGE_BYTES_MAX ? '' : decodeUtf8(message);
+    let proof = prove(text);
+    if (proof.token === undefined && !broker.metadataBarrier.isCaughtUp) {
+      await broker.metadataBarrier.wait('metadata');
+      broker.metadataBarrier.checkCaughtUp();
+      proof = prove(text);
+    }
+    const { user, token, reply } = proof;
     if (token === 'awaited') return { reply: encodeUtf8(reply), caller: undefined };
     if (token !== undefined) {
       return { reply: encodeUtf8(reply), caller: { address, user, loginToken: tokenId(token) } };

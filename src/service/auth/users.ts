@@ -1,6 +1,5 @@
 /** Operations that manage users, their tokens and their grants. */
 
-import { checkFeatureLevel } from '../../broker/base/errors.js';
 import { submitCommand } from '../../broker/metadata/submit.js';
 import type { ClusterCommand } from '../../cluster/commands.js';
 import {
@@ -33,7 +32,7 @@ async function submit(
   timeoutMs: number,
 ): Promise<void> {
   checkUser(command);
-  checkFeatureLevel(broker.cluster.state.featureLevel, 2, 'to manage users');
+  broker.metadataBarrier.checkFeatureLevel(2, 'to manage users');
   await submitCommand(broker, command, timeoutMs);
 }
 

@@ -56,7 +56,8 @@ export interface Access {
   /**
    * Throws unless the caller may perform the action. The error does not reveal whether the named resource exists.
    *
-   * @throws BellwetherError PERMISSION_DENIED, UNAUTHENTICATED
+   * @throws BellwetherError PERMISSION_DENIED, UNAUTHENTICATED, or NO_LEADER if the broker has not caught up with
+   * the metadata.
    */
   check(action: Action, name?: string): void;
   /** Rate limiter for the caller's produce and fetch quota. */
@@ -68,7 +69,11 @@ export interface Access {
  */
 export const FULL_ACCESS: Access = { may: () => true, check: () => undefined, throttle: UNLIMITED };
 
-/** Returns whether a caller may read the metrics. Returns undefined if authorization is disabled. */
+/**
+ * Returns whether a caller may read the metrics. Returns undefined if authorization is disabled.
+ *
+ * @throws BellwetherError NO_LEADER instead of returning false, if the broker has not caught up with the metadata.
+ */
 export function mayMonitor(
   broker: CallBroker,
   callers: Callers,
@@ -79,7 +84,7 @@ export function mayMonitor(
     accessOf(broker, callers, caller).check('monitor');
     return true;
   } catch (error) {
-    if (error instanceof BellwetherError) return false;
+    if (error instanceof BellwetherError && !error.retryable) return false;
     throw error;
   }
 }
@@ -105,15 +110,17 @@ type Users = CallBroker['cluster']['state']['users'];
 /**
  * Authenticates a caller and returns its permissions and quota.
  *
- * @throws BellwetherError UNAUTHENTICATED if the token is unknown or revoked.
+ * @throws BellwetherError UNAUTHENTICATED if the token is unknown or revoked, or NO_LEADER if the token is unknown
+ * and the broker has not caught up with the metadata.
  */
 export function accessOf(
-  { options: { admins }, cluster }: CallBroker,
+  { options: { admins }, cluster, metadataBarrier }: CallBroker,
   callers: Callers,
   credentials: Credentials & { readonly address: string },
 ): Access {
   if (admins === undefined) return FULL_ACCESS;
   const deny = (error: BellwetherError): never => {
+    metadataBarrier.checkCaughtUp();
     callers.denials.record(error, credentials.address);
     throw error;
   };

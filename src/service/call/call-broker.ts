@@ -10,6 +10,7 @@ export type CallBroker = Pick<
   | 'notLeaderError'
   | 'expedite'
   | 'id'
+  | 'metadataBarrier'
   | 'metrics'
   | 'options'
   | 'peerAddress'

@@ -21,6 +21,7 @@ export function assignmentOf(
   if (own !== undefined && own !== topicId) {
     // A newer topic ID means that the topic was deleted and recreated, and this broker's metadata is stale.
     if (isLaterTopic(topicId, own)) throw noLeader({ topic, partition });
+    broker.metadataBarrier.checkCaughtUp();
     throw unknownTopicId({ topic, partition }, topicId, own);
   }
   return broker.assignment(topic, partition);

@@ -9,7 +9,7 @@ import { asOffset } from '../../records/offset.js';
 import { checkNoMembers } from '../../broker/partition/group-deletion.js';
 import { GROUPS_TOPIC, partitionOfGroup } from '../../groups/groups-topic.js';
 import type { RequestedCommit } from '../../broker/partition/offset-commits.js';
-import { checkFeatureLevel, noLeader } from '../../broker/base/errors.js';
+import { noLeader } from '../../broker/base/errors.js';
 import { INT32_MAX } from '../../base/limits.js';
 import { checkCount, checkInt, checkName, checkOffset, checkPartitionRef, invalid } from '../call/fields.js';
 import { assignmentOf } from '../call/leader-replica.js';
@@ -83,7 +83,7 @@ export async function deleteOffsets(
 ): Promise<void> {
   const { group, partitions } = request;
   checkGroupRequest(request);
-  checkFeatureLevel(broker.cluster.state.featureLevel, 2, 'to delete a consumer group');
+  broker.metadataBarrier.checkFeatureLevel(2, 'to delete a consumer group');
   const deletion = { group, offset: asOffset(0), generation: undefined, claim: false, deletes: true };
   const deletions = partitions.map(({ topic, partition }) => ({
     assignment: broker.assignment(topic, partition),

@@ -198,6 +198,8 @@ export async function committedOffsets(
     ({ topic, partition }) =>
       state.partition(topic, partition) !== undefined && call.access.may('describe', topic),
   );
+  // A consumer resets its position in a partition that is omitted.
+  if (wanted.length !== partitions?.length) broker.metadataBarrier.checkCaughtUp();
   const offsets = await fetchAllOffsets(broker, group, wanted, call);
   return wanted.flatMap((each, i) => {
     const committed = offsets[i];

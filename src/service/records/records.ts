@@ -17,7 +17,7 @@ import type { Acks, Fetched, PartitionHost, Produced } from '../../broker/partit
 import type { Reservation } from '../admission/produce-queue.js';
 import type { ProducerIdentity } from '../admission/producer-ids.js';
 import { invalidBatchError } from '../admission/record-checks.js';
-import { checkFeatureLevel, notEnoughInSync } from '../../broker/base/errors.js';
+import { notEnoughInSync } from '../../broker/base/errors.js';
 import { checkInt, checkOffset, checkPartitionRef } from '../call/fields.js';
 import { bytesOf, applyThrottle } from '../call/throttle.js';
 import { assignmentOf, confirmedReplica, leaderReplica } from '../call/leader-replica.js';
@@ -216,11 +216,7 @@ async function write(
   if (!verdict.ok) throw invalidBatchError(verdict);
   const { header } = verdict;
   if (FEATURE_LEVEL_2_CODECS.has(header.compression)) {
-    checkFeatureLevel(
-      broker.cluster.state.featureLevel,
-      2,
-      'to produce records compressed with snappy or LZ4',
-    );
+    broker.metadataBarrier.checkFeatureLevel(2, 'to produce records compressed with snappy or LZ4');
   }
   const held = heldWrites.hold(assignment.group, deadlineMs - times.admittedMs);
   if (held !== undefined) {

@@ -30,14 +30,20 @@ export function assignReplicas(
  *
  * @throws BellwetherError INVALID_REQUEST
  */
-export function checkAssignments({ cluster }: TopicsBroker, assignments: Assignments): number {
+export function checkAssignments(
+  { cluster, metadataBarrier }: TopicsBroker,
+  assignments: Assignments,
+): number {
   checkCount('partitions', assignments, 1, PARTITIONS_MAX);
   const replicationFactor = assignments[0]?.length ?? 0;
   for (const replicas of assignments) {
     checkCount('replicas', replicas, 1, BROKERS_MAX);
     checkDistinct('replicas', replicas);
     const unknown = replicas.find((id) => cluster.state.brokers.get(id)?.status !== 'ACTIVE');
-    if (unknown !== undefined) throw invalid('replicas', 'must contain only active brokers', unknown);
+    if (unknown !== undefined) {
+      metadataBarrier.checkCaughtUp();
+      throw invalid('replicas', 'must contain only active brokers', unknown);
+    }
     if (replicas.length !== replicationFactor) {
       throw invalid('replicas', 'must have the same number of brokers for every partition', replicas.length);
     }

@@ -1,6 +1,6 @@
 /** Operations that create, describe, configure and delete topics. Changes are forwarded to the controller. */
 
-import { checkFeatureLevel, unknownTopic } from '../../broker/base/errors.js';
+import { unknownTopic } from '../../broker/base/errors.js';
 import { LIMITS } from '../../broker/base/limits.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { submitCommand } from '../../broker/metadata/submit.js';
@@ -159,7 +159,7 @@ export async function addPartitions(
   const known = knownTopic(broker, topic);
   const before = known.partitions.length;
   checkInt('partitions', partitions, before + 1, PARTITIONS_MAX);
-  checkFeatureLevel(state.featureLevel, 2, 'to add partitions');
+  broker.metadataBarrier.checkFeatureLevel(2, 'to add partitions');
   if (chosen !== undefined) {
     checkAssignments(broker, chosen);
     const added = partitions - before;
@@ -313,8 +313,8 @@ export function configOf(broker: TopicsBroker, topic: string): TopicConfig {
  *
  * @throws BellwetherError FEATURE_LEVEL_TOO_LOW
  */
-function checkLevelOf({ cluster }: TopicsBroker, set: TopicOverrides): void {
-  checkFeatureLevel(cluster.state.featureLevel, featureLevelOf(set), 'to set this topic config');
+function checkLevelOf(broker: TopicsBroker, set: TopicOverrides): void {
+  broker.metadataBarrier.checkFeatureLevel(featureLevelOf(set), 'to set this topic config');
 }
 
 /**

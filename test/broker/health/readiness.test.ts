@@ -31,6 +31,7 @@ class Rig {
       {
         ...{ id: 'n1', options: { incarnation: 'disk-n1' }, clock, table, disk },
         cluster: { state, voters: VOTERS },
+        metadataBarrier: { isCaughtUp: true },
         isAlive: (id) => !down.has(id),
       },
       (serving) => this.told.push(serving),
@@ -211,6 +212,7 @@ describe('in a cluster', () => {
 
   it('one that is cut off is not ready, and the others are', async () => {
     cluster = await MiniCluster.start();
+    await cluster.until(() => cluster.members.every(({ broker }) => broker.metadataBarrier.isCaughtUp));
     cluster.network.isolate('n1');
     await cluster.run(2_000);
     expect([reasons('n1'), reasons('n2'), reasons('n3')]).toEqual([['NO_CONTROLLER', 'NO_QUORUM'], [], []]);
