@@ -11,6 +11,7 @@ import {
   type StorageFile,
   unwritten,
 } from './file-system.js';
+import { reserveSpareDescriptor, retryWithoutDescriptor, withSpareDescriptor } from './descriptors.js';
 import { OpenFileCache } from './open-file-cache.js';
 
 /** Limits the number of concurrent operations. Additional operations wait in FIFO order. */
@@ -173,7 +174,10 @@ class NodeStorageFile implements StorageFile {
 
   #openSynced(): Promise<number> {
     return this.#call((done) => {
-      fs.open(this.#path, fs.constants.O_RDWR | fs.constants.O_DSYNC, done);
+      openDescriptor(this.#path, fs.constants.O_RDWR | fs.constants.O_DSYNC).then(
+        (fd) => done(null, fd),
+        (error: unknown) => done(error as NodeJS.ErrnoException, -1),
+      );
     });
   }
 
@@ -194,15 +198,20 @@ function isMissing(error: unknown): boolean {
   return error instanceof Error && 'code' in error && error.code === 'ENOENT';
 }
 
+function openDescriptor(path: string, flags: number): Promise<number> {
+  return retryWithoutDescriptor(() =>
+    promised<number>((done) => {
+      fs.open(path, flags, 0o644, done);
+    }),
+  );
+}
+
 async function openFile(
   path: string,
   flags: number,
   platform: NodeJS.Platform = process.platform,
 ): Promise<NodeStorageFile> {
-  const fd = await promised<number>((done) => {
-    fs.open(path, flags, 0o644, done);
-  });
-  return new NodeStorageFile(path, fd, platform);
+  return new NodeStorageFile(path, await openDescriptor(path, flags), platform);
 }
 
 class NodeFileSystem implements FileSystem {
@@ -225,9 +234,7 @@ class NodeFileSystem implements FileSystem {
   }
 
   list(directory: string): Promise<string[]> {
-    return promised((done) => {
-      fs.readdir(directory, done);
-    });
+    return retryWithoutDescriptor(() => fs.promises.readdir(directory));
   }
 
   async makeDirectory(directory: string): Promise<void> {
@@ -267,20 +274,22 @@ class NodeFileSystem implements FileSystem {
   }
 
   readAtSync(path: string, into: Uint8Array, position: number): number {
-    const fd = fs.openSync(path, 'r');
-    try {
-      return readFullySync(
-        { readSync: (rest, at) => fs.readSync(fd, rest, 0, rest.length, at) },
-        into,
-        position,
-      );
-    } finally {
-      fs.closeSync(fd);
-    }
+    return withSpareDescriptor(() => {
+      const fd = fs.openSync(path, 'r');
+      try {
+        return readFullySync(
+          { readSync: (rest, at) => fs.readSync(fd, rest, 0, rest.length, at) },
+          into,
+          position,
+        );
+      } finally {
+        fs.closeSync(fd);
+      }
+    });
   }
 
   async syncDirectory(directory: string): Promise<void> {
-    const handle = await fs.promises.open(directory, 'r');
+    const handle = await retryWithoutDescriptor(() => fs.promises.open(directory, 'r'));
     try {
       await handle.sync();
     } finally {
@@ -290,7 +299,7 @@ class NodeFileSystem implements FileSystem {
 
   async readFile(path: string): Promise<Uint8Array | undefined> {
     try {
-      return await fs.promises.readFile(path);
+      return await retryWithoutDescriptor(() => fs.promises.readFile(path));
     } catch (error) {
       if (isMissing(error)) return undefined;
       throw error;
@@ -308,5 +317,6 @@ class NodeFileSystem implements FileSystem {
  * @param platform The platform whose durability rules apply to writes.
  */
 export function createNodeFileSystem(platform: NodeJS.Platform = process.platform): FileSystem {
+  reserveSpareDescriptor();
   return new NodeFileSystem(platform);
 }

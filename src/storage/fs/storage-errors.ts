@@ -9,9 +9,15 @@ export function errnoOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
+/** Returns whether an operation failed because the process (EMFILE) or the system (ENFILE) has too many open files. */
+export function isOutOfDescriptors(error: unknown): boolean {
+  return ['EMFILE', 'ENFILE'].includes(errnoOf(error));
+}
+
 export function storageFailed(operation: string, path: string, cause: unknown): BellwetherError {
   const errno = errnoOf(cause);
-  return new BellwetherError('STORAGE_FAILED', `${operation} of ${path} failed: ${errno}`, {
+  const advice = isOutOfDescriptors(cause) ? '; raise the limit on open files (ulimit -n)' : '';
+  return new BellwetherError('STORAGE_FAILED', `${operation} of ${path} failed: ${errno}${advice}`, {
     metadata: { file: path, operation, errno },
     cause,
   });
