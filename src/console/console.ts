@@ -12,6 +12,7 @@ import { ClientPool, type UserCredentials } from './clients.js';
 import { download } from './download.js';
 import { events } from './events.js';
 import { checkHost, checkOrigin } from './guard.js';
+import { parseJsonBody } from './json-body.js';
 import { callMethod, isMethod } from './methods.js';
 import { servePage } from './page.js';
 import { requestToken, tokenCookie } from './token-cookie.js';
@@ -210,17 +211,9 @@ async function readArguments(request: HttpRequest, bytesMax: number): Promise<re
       `the request body exceeds ${max} bytes: send less data per request`,
     );
   }
-  const args = parseJson(body.toString());
+  const args = parseJsonBody(body);
   if (Array.isArray(args)) return args as readonly unknown[];
   throw new BellwetherError('INVALID_REQUEST', 'the request body must be a JSON array of method arguments');
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 function notFound({ method, path }: HttpRequest): BellwetherError {
