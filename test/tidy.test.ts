@@ -24,6 +24,7 @@ import {
   FUNCTION_LINES_MAX,
   overlongFile,
   overlongFunction,
+  privateApiUses,
   titleCount,
   unfinishedBusiness,
 } from './tidy/rules.js';
@@ -233,6 +234,20 @@ const RULES: readonly {
     files: sources,
     bad: [file('src/cli/a.ts', "const home = process.env['HOME'];")],
     good: [file('src/base/config.ts', 'parse(process.env);')],
+  },
+  {
+    name: 'only src/net/private-apis.ts uses private APIs of Node and grpc-js',
+    rule: privateApiUses,
+    files: sources,
+    bad: [
+      'Reflect.get(server, name);',
+      'socket._handle.close();',
+      "server['http2Servers'];",
+      "server.listeners('stream');",
+      'Object.getOwnPropertySymbols(socket);',
+      "import { a } from '@grpc/grpc-js/build/src/server.js';",
+    ].map((line) => file('src/rpc/a.ts', line)),
+    good: [file('src/net/private-apis.ts', 'socket._handle;'), file('src/rpc/a.ts', 'config.listeners;')],
   },
   {
     name: 'no test is skipped or alone',

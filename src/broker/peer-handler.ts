@@ -73,6 +73,10 @@ export class PeerHandler implements PeerEvents {
     return !disk.isSlow && !conditions.isStallingAlone && liveness.isConnectedTo(peer);
   }
 
+  isLinkUp(peer: BrokerId): boolean {
+    return this.#broker.liveness.isUp(peer);
+  }
+
   dataStreamOpened(peer: BrokerId): void {
     this.#rejectedBy.delete(peer);
     this.#broker.liveness.dataStream(peer, true);

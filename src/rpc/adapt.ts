@@ -9,7 +9,7 @@ import { LIMITS } from '../broker/base/limits.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import type { CallOptions } from '../service/call/operation.js';
 import { toServiceError, type WireError } from '../wire/status.js';
-import { checkRequest } from './bounded-request.js';
+import { checkRequest, isDeferred } from './bounded-request.js';
 import { callerOf, type CallerOptions, checkListener, type GrpcCaller } from './caller.js';
 
 /**
@@ -108,12 +108,13 @@ async function invoke<Req, Res>(
 ): Promise<Res> {
   checkListener(call, options);
   checkRequest(call.request);
+  const request = isDeferred<Req>(call.request) ? await call.request.decode(signal) : call.request;
   const timeoutMs = callTimeoutMs(Number(call.getDeadline()) - Date.now());
   const onDelivered = (listener: () => void): void => {
     if (call.cancelled) listener();
     else call.once('cancelled', listener);
   };
-  return handler(call.request, callerOf(call, options), { timeoutMs, signal, onDelivered });
+  return handler(request, callerOf(call, options), { timeoutMs, signal, onDelivered });
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Determines the identity of a gRPC caller from its connection and request headers. */
 
-import type { PeerCertificate, Server } from 'node:tls';
+import type { PeerCertificate } from 'node:tls';
 import { ServerInterceptingCall, type ServerInterceptor, type ServerUnaryCall } from '@grpc/grpc-js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 import { userOf } from '../security/identity.js';
@@ -50,14 +50,6 @@ export function checkListener({ metadata }: Pick<Call, 'metadata'>, { isBroker }
   const message =
     'this is an inter-broker listener (--peer-listen): clients must connect to the --listen address';
   throw new BellwetherError('INVALID_REQUEST', message);
-}
-
-/** Caches the remote TLS certificate of each connection, because grpc-js requests the certificate on every call. */
-export function cachePeerCertificates(server: Server): void {
-  server.on('secureConnection', (socket) => {
-    const certificate = socket.getPeerCertificate(true);
-    socket.getPeerCertificate = () => certificate;
-  });
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Wraps a grpc-js server and manages its options, listen address and graceful shutdown. */
+import type { Http2Server } from 'node:http2';
 import type { Socket } from 'node:net';
-import { setTimeout } from 'node:timers/promises';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import { Server as TlsServer } from 'node:tls';
 import {
   type ConnectionInjector,
@@ -11,22 +12,20 @@ import {
   type ServerOptions,
   setLogger,
 } from '@grpc/grpc-js';
+import type { TaskScheduler } from '../base/task-scheduler.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
+import { cachePeerCertificate, http2ServersOf, interceptEvent } from '../net/private-apis.js';
 import type { TrustedCallers, Tls } from '../security/tls.js';
 import { serverOptions } from '../wire/channel-options.js';
 import type { ServiceHandlers } from './adapt.js';
-import { boundedService } from './bounded-request.js';
-import { requireTrustedCertificate, cachePeerCertificates } from './caller.js';
-import { divert } from './direct/divert.js';
-import { limitPartialRequests, type PartialRequestLimits } from './partial-requests.js';
-import { throttleCalls } from './call-throttle.js';
-import {
-  http2ServersOf,
-  openConnectionWindows,
-  openStreamWindows,
-  RECEIVE_WINDOW_BYTES,
-} from './receive-window.js';
-import { limitUnreadResponses, type UnreadResponseLimits } from './unread-responses.js';
+import { RequestDecoder } from './bounded-request.js';
+import { scheduleCalls } from './call-scheduling.js';
+import { requireTrustedCertificate } from './caller.js';
+import { Diverter } from './direct/divert.js';
+import type { PartialRequestLimits } from './direct/request-memory.js';
+import { PartialRequests } from './partial-requests.js';
+import { openConnectionWindows, openStreamWindows, RECEIVE_WINDOW_BYTES } from './receive-window.js';
+import { type UnreadResponseLimits, UnreadResponses } from './unread-responses.js';
 
 /**
  * Delay between the end of the shutdown grace period and the forced close of remaining sockets. A connection with a
@@ -39,10 +38,17 @@ export interface GrpcServerOptions {
   readonly channelOptions?: ServerOptions;
   /** HTTP/2 receive window per stream and per connection, in bytes. Defaults to 4 MiB. */
   readonly receiveWindowBytes?: number;
-  /** Limits on partially received requests. Set this on listeners that accept untrusted clients. */
+  /** Limits on partially received requests. */
   readonly partialRequests?: PartialRequestLimits;
   /** Limits on buffered responses that clients have not read. */
   readonly unreadResponses?: UnreadResponseLimits;
+  /**
+   * Schedules the start of each call at client priority. If omitted, calls start immediately. Omit it on the
+   * inter-broker listener, because Raft calls must never wait behind client requests.
+   */
+  readonly tasks?: TaskScheduler;
+  /** Called for each accepted TCP connection, before any TLS handshake. The socket is destroyed if it returns false. */
+  readonly admitConnection?: (socket: Socket) => boolean;
   /** TLS configuration. If omitted, the server uses plaintext. */
   readonly tls?: Tls | undefined;
   /**
@@ -66,15 +72,18 @@ export interface GrpcServer {
   ): void;
   /** The underlying grpc-js server, for packages that register their own services. */
   readonly server: Server;
+  /** Undefined if the listener has no limits on partially received requests. */
+  readonly partialRequests: PartialRequests | undefined;
   /**
    * Listens on HOST:PORT and returns the bound port. Port 0 selects a free port.
    *
    * @throws BellwetherError ADDRESS_UNAVAILABLE if the address is in use, not local or malformed
+   * @throws BellwetherError INTERNAL if the limits cannot be enforced with this version of Node or grpc-js
    */
   bind(address: string): Promise<number>;
   /**
    * Passes connections that start with `opening` to `take` instead of grpc-js. `take` receives the socket with all
-   * bytes unread. Call this method after `bind`.
+   * bytes unread.
    */
   divert(opening: Buffer, take: (socket: Socket) => void): void;
   /**
@@ -101,7 +110,11 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
         : [],
   });
   const windowBytes = options.receiveWindowBytes ?? RECEIVE_WINDOW_BYTES;
-  const closers: (() => void | Promise<void>)[] = [];
+  const partialRequests = options.partialRequests && new PartialRequests(options.partialRequests);
+  const unreadResponses = options.unreadResponses && new UnreadResponses(options.unreadResponses);
+  const decoder = new RequestDecoder(() => nextTurn(options.tasks), options.partialRequests?.budget);
+  const diverter = new Diverter();
+  const closers: (() => void | Promise<void>)[] = [() => diverter.close()];
   const sockets = new Set<Socket>();
   let boundAddress: string | undefined;
   let plaintext: ConnectionInjector | undefined;
@@ -112,8 +125,10 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
 
   return {
     server,
+    partialRequests,
     addService(definition, handlers) {
-      server.addService(boundedService(definition), handlers);
+      partialRequests?.addService(definition);
+      server.addService(decoder.bounded(definition), handlers);
     },
     async bind(address) {
       warn(openStreamWindows(server, windowBytes));
@@ -123,17 +138,26 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
         address,
         tls?.grpcServer(callers) ?? ServerCredentials.createInsecure(),
       );
-      if (tls !== undefined) plaintext = configureTls(server, tls);
       boundAddress = address.replace(/:0$/, `:${String(port)}`);
-      trackSockets(server, sockets);
-      warn(openConnectionWindows(server, windowBytes));
-      if (options.partialRequests !== undefined) warn(limitPartialRequests(server, options.partialRequests));
-      if (options.unreadResponses !== undefined) warn(limitUnreadResponses(server, options.unreadResponses));
-      if (callers === 'clients') warn(throttleCalls(server));
+      const listening = http2ServersOf(server);
+      if (tls?.allowsPlaintext === true)
+        plaintext = server.createConnectionInjector(ServerCredentials.createInsecure());
+      // Each call below that intercepts an event runs before the listeners that were added earlier.
+      for (const each of http2ServersOf(server)) {
+        diverter.watch(each);
+        openConnectionWindows(each, windowBytes);
+        partialRequests?.watch(each);
+        unreadResponses?.watch(each);
+        if (options.tasks !== undefined) scheduleCalls(each, options.tasks);
+      }
+      for (const each of listening) {
+        if (tls !== undefined) configureTls(each, tls, plaintext);
+        acceptConnections(each, sockets, options.admitConnection);
+      }
       return port;
     },
     divert(opening, take) {
-      for (const each of http2ServersOf(server) ?? []) closers.push(divert(each, opening, take));
+      diverter.divert(opening, take);
     },
     onClose(closer) {
       closers.push(closer);
@@ -145,21 +169,20 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   };
 }
 
+/** Resolves when a request that is being decoded in parts may continue. */
+function nextTurn(tasks: TaskScheduler | undefined): Promise<void> {
+  return tasks === undefined ? setImmediate() : new Promise((resolve) => tasks.enqueue('client', resolve));
+}
+
 /**
  * Adds the TLS handshake timeout and plaintext detection to a listening server, because grpc-js provides neither.
- * If plaintext is allowed, returns the connection injector for plaintext connections.
+ *
+ * @param plaintext Receives plaintext connections, if they are allowed.
  */
-function configureTls(server: Server, tls: Tls): ConnectionInjector | undefined {
-  const servers = http2ServersOf(server) ?? [];
-  const plaintext = tls.allowsPlaintext
-    ? server.createConnectionInjector(ServerCredentials.createInsecure())
-    : undefined;
-  for (const each of servers) {
-    if (!(each instanceof TlsServer)) continue;
-    tls.watch(each, (socket) => plaintext?.injectConnection(socket));
-    cachePeerCertificates(each);
-  }
-  return plaintext;
+function configureTls(server: Http2Server, tls: Tls, plaintext: ConnectionInjector | undefined): void {
+  if (!(server instanceof TlsServer)) return;
+  tls.watch(server, (socket) => plaintext?.injectConnection(socket));
+  server.on('secureConnection', cachePeerCertificate);
 }
 
 function listen(server: Server, address: string, credentials: ServerCredentials): Promise<number> {
@@ -230,12 +253,19 @@ async function shutDown(shutdown: {
   for (const socket of shutdown.sockets) socket.destroy();
 }
 
-/** Tracks the open connections of a listening server in `sockets`. */
-function trackSockets(server: Server, sockets: Set<Socket>): void {
-  for (const each of http2ServersOf(server) ?? []) {
-    each.on('connection', (socket: Socket) => {
-      sockets.add(socket);
-      socket.once('close', () => sockets.delete(socket));
-    });
-  }
+/** Applies `admit` to each new connection of a listening server, and tracks the admitted connections in `sockets`. */
+function acceptConnections(
+  server: Http2Server,
+  sockets: Set<Socket>,
+  admit: GrpcServerOptions['admitConnection'],
+): void {
+  interceptEvent(server, 'connection', (socket, proceed) => {
+    if (admit?.(socket) === false) {
+      socket.destroy();
+      return;
+    }
+    sockets.add(socket);
+    socket.once('close', () => sockets.delete(socket));
+    proceed();
+  });
 }

@@ -2,15 +2,12 @@
 
 import type { ServerHttp2Session } from 'node:http2';
 import type { Server } from '@grpc/grpc-js';
-import { http2ServersOf } from './receive-window.js';
+import { http2ServersOf } from '../net/private-apis.js';
 
-/**
- * Returns a function that reports the number of open connections. The function always returns 0 if the grpc-js
- * internals have changed.
- */
+/** Returns a function that reports the number of open connections. */
 export function countSessions(server: Server): () => number {
   let open = 0;
-  for (const http2Server of http2ServersOf(server) ?? []) {
+  for (const http2Server of http2ServersOf(server)) {
     http2Server.on('session', (session: ServerHttp2Session) => {
       open += 1;
       session.once('close', () => {

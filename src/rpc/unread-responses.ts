@@ -1,18 +1,17 @@
 /**
  * Limits the memory used by responses that clients have not read. Unread responses stay in broker memory for as
- * long as the connection is open. When the total size exceeds the limit, the streams of stalled clients are reset.
+ * long as the connection is open. While the memory budget is exceeded, the streams of stalled clients are reset.
+ * Other listeners share the budget, but a client that keeps reading is never reset.
  */
 
-import { constants, type ServerHttp2Stream } from 'node:http2';
-import type { Server } from '@grpc/grpc-js';
-import { http2ServersOf } from './receive-window.js';
+import { constants, type Http2Server, type ServerHttp2Stream } from 'node:http2';
+import type { MemoryBudget } from '../base/memory-pool.js';
 
 /** Interval between checks of the send buffers. */
 const CHECK_INTERVAL_MS = 1_000;
 
 export interface UnreadResponseLimits {
-  /** Maximum total size of unread responses across all clients. Above this limit, stalled streams are reset. */
-  readonly bytesMax: number;
+  readonly budget: MemoryBudget;
   /** Stall timeout, in milliseconds. A client that reads nothing for this long is considered stalled. */
   readonly stallMsMax: number;
 }
@@ -23,7 +22,7 @@ interface Backlog {
   readonly sinceMs: number;
 }
 
-class UnreadResponseTracker {
+export class UnreadResponses {
   readonly #limits: UnreadResponseLimits;
   readonly #streams = new Map<ServerHttp2Stream, Backlog>();
   #isScheduled = false;
@@ -32,12 +31,19 @@ class UnreadResponseTracker {
     this.#limits = limits;
   }
 
-  track(stream: ServerHttp2Stream): void {
+  watch(server: Http2Server): void {
+    server.on('stream', (stream) => this.#track(stream));
+  }
+
+  #track(stream: ServerHttp2Stream): void {
     this.#streams.set(stream, { bytes: 0, sinceMs: 0 });
-    stream.once('close', () => {
-      this.#streams.delete(stream);
-    });
+    stream.once('close', () => this.#release(stream));
     this.#scheduleCheck();
+  }
+
+  #release(stream: ServerHttp2Stream): void {
+    this.#limits.budget.add(-(this.#streams.get(stream)?.bytes ?? 0));
+    this.#streams.delete(stream);
   }
 
   #scheduleCheck(): void {
@@ -51,37 +57,20 @@ class UnreadResponseTracker {
   }
 
   #check(nowMs: number): void {
-    let total = 0;
+    const { budget } = this.#limits;
     for (const [stream, before] of this.#streams) {
       const bytes = stream.writableLength;
-      total += bytes;
+      budget.add(bytes - before.bytes);
       if (bytes !== before.bytes) this.#streams.set(stream, { bytes, sinceMs: nowMs });
     }
-    if (total <= this.#limits.bytesMax) return;
+    if (budget.freeBytes >= 0) return;
     const stalled = [...this.#streams]
       .filter(([, { bytes, sinceMs }]) => bytes > 0 && nowMs - sinceMs >= this.#limits.stallMsMax)
       .sort(([, a], [, b]) => a.sinceMs - b.sinceMs);
-    for (const [stream, { bytes }] of stalled) {
-      if (total <= this.#limits.bytesMax) return;
-      total -= bytes;
+    for (const [stream] of stalled) {
+      if (budget.freeBytes >= 0) return;
+      this.#release(stream);
       stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
     }
   }
-}
-
-/**
- * Enforces the limits on unread responses for a listening server. Returns a warning message if the grpc-js
- * internals have changed.
- */
-export function limitUnreadResponses(server: Server, limits: UnreadResponseLimits): string | undefined {
-  const http2Servers = http2ServersOf(server);
-  if (http2Servers === undefined)
-    return 'cannot access the HTTP/2 servers of this grpc-js version, so the memory limit for responses that clients have not read is disabled';
-  const tracker = new UnreadResponseTracker(limits);
-  for (const http2Server of http2Servers) {
-    http2Server.on('stream', (stream: ServerHttp2Stream) => {
-      tracker.track(stream);
-    });
-  }
-  return undefined;
 }

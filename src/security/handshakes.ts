@@ -6,6 +6,7 @@
 
 import type { Socket } from 'node:net';
 import type { Server } from 'node:tls';
+import { interceptEvent } from '../net/private-apis.js';
 
 /** Timeout for the TLS handshake, and for receiving the first byte of a connection. */
 export const HANDSHAKE_MS_MAX = 10_000;
@@ -67,9 +68,7 @@ export class Handshakes {
    * Routes each connection by its first byte: TLS handshakes go to the server, and all others go to `onPlaintext`.
    */
   #detectProtocol(server: Server, onPlaintext: OnPlaintext): void {
-    const tlsListeners = server.listeners('connection');
-    server.removeAllListeners('connection');
-    server.on('connection', (socket: Socket) => {
+    interceptEvent(server, 'connection', (socket, startHandshake) => {
       const timer = setTimeout(() => socket.destroy(), HANDSHAKE_MS_MAX).unref();
       // Socket errors can be ignored because a "close" event always follows.
       socket.on('error', () => undefined);
@@ -83,7 +82,7 @@ export class Handshakes {
         }
         socket.unshift(first);
         if (first[0] === HANDSHAKE_RECORD) {
-          for (const listener of tlsListeners) listener.call(server, socket);
+          startHandshake();
           return;
         }
         this.#pending.delete(originOf(socket));

@@ -1,7 +1,6 @@
 /** Creates all listeners of a broker: gRPC for clients, gRPC for peers, the Kafka protocol, and HTTP. */
 
 import { hostname } from 'node:os';
-import type { RaftServiceServer } from '../../gen/bellwether/raft/v1/raft_service.js';
 import { type AdminServiceServer, AdminServiceService } from '../../gen/bellwether/v1/admin_service.js';
 import type { LogServiceServer } from '../../gen/bellwether/v1/log_service.js';
 import {
@@ -18,7 +17,6 @@ import { LIMITS } from '../broker/base/limits.js';
 import { isLoopback, splitAddress } from '../base/config.js';
 import { KafkaServer } from '../kafka/kafka-server.js';
 import type { AdapterOptions } from '../rpc/adapt.js';
-import { APPEND_OPENING } from '../rpc/direct/frames.js';
 import { createGrpcServer, type GrpcServer } from '../rpc/grpc-server.js';
 import { adminHandlers } from '../rpc/handlers/admin.js';
 import { LOG_SERVICE, logHandlers } from '../rpc/handlers/log.js';
@@ -27,7 +25,7 @@ import { offsetHandlers } from '../rpc/handlers/offset.js';
 import { partitionHandlers } from '../rpc/handlers/partition.js';
 import { userHandlers } from '../rpc/handlers/user.js';
 import { addHealthService, type HealthService } from '../rpc/health.js';
-import { type PeerService, RAFT_SERVICE } from '../rpc/peers/peer-service.js';
+import type { PeerService } from '../rpc/peers/peer-service.js';
 import { addReflectionService } from '../rpc/reflection.js';
 import type { Tls } from '../security/tls.js';
 import { HttpServer } from '../http/http-server.js';
@@ -73,6 +71,11 @@ export async function openPeerListener(address: string, options: ListenerOptions
   const server = createGrpcServer({
     channelOptions: serverOptions('peer'),
     callers: 'brokers',
+    partialRequests: {
+      budget: options.memory.budgets.peer_requests,
+      stallMsMax: LIMITS.partialRequestStallMsMax,
+    },
+    unreadResponses: { budget: options.memory.budgets.responses, stallMsMax: LIMITS.unreadStallMsMax },
     tls,
     onWarning,
   });
@@ -94,8 +97,9 @@ export async function openClientListener(
   const server = createGrpcServer({
     channelOptions: serverOptions('client'),
     tls,
-    partialRequests: { bytesMax: LIMITS.partialRequestBytesMax, stallMsMax: LIMITS.partialRequestStallMsMax },
-    unreadResponses: { bytesMax: LIMITS.unreadBytesMax, stallMsMax: LIMITS.unreadStallMsMax },
+    partialRequests: { budget: options.memory.budgets.requests, stallMsMax: LIMITS.partialRequestStallMsMax },
+    unreadResponses: { budget: options.memory.budgets.responses, stallMsMax: LIMITS.unreadStallMsMax },
+    tasks: options.tasks,
     onWarning,
   });
   prepare(server);
@@ -170,8 +174,7 @@ export function servePeers(
   service: Service,
   options: AdapterOptions,
 ): void {
-  server.addService<RaftServiceServer>(RAFT_SERVICE, peers.handlers);
-  server.divert(APPEND_OPENING, (socket) => peers.serveDirect(socket));
+  peers.serve(server);
   addServices(server, service, options);
 }
 

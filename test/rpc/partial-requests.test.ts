@@ -1,15 +1,25 @@
 import { once } from 'node:events';
 import { type ClientHttp2Stream, connect, constants } from 'node:http2';
-import { Server, ServerCredentials } from '@grpc/grpc-js';
+import { setImmediate } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
-import { limitPartialRequests, type PartialRequestLimits } from '../../src/rpc/partial-requests.js';
+import { MemoryBudget } from '../../src/base/memory-pool.js';
+import { createGrpcServer } from '../../src/rpc/grpc-server.js';
 import { ECHO } from './test-service.js';
 
 const MESSAGE_BYTES = 10_000;
 
 /** A server with such bounds, and how to begin a request to it: sends so many bytes of its one message. */
-async function serve(limits: PartialRequestLimits): Promise<(bytes: number) => ClientHttp2Stream> {
-  const server = new Server();
+async function serve({
+  bytesMax,
+  stallMsMax,
+}: {
+  bytesMax: number;
+  stallMsMax: number;
+}): Promise<(bytes: number, ends?: boolean) => ClientHttp2Stream> {
+  const server = createGrpcServer({
+    partialRequests: { budget: new MemoryBudget(bytesMax), stallMsMax },
+    onWarning: expect.fail,
+  });
   server.addService(
     { echo: ECHO },
     {
@@ -17,22 +27,18 @@ async function serve(limits: PartialRequestLimits): Promise<(bytes: number) => C
         answer(null, String(call.request.length)),
     },
   );
-  const port = await new Promise<number>((resolve, reject) => {
-    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) => {
-      if (error) reject(error);
-      else resolve(bound);
-    });
-  });
-  expect(limitPartialRequests(server, limits)).toBeUndefined();
+  const port = await server.bind('127.0.0.1:0');
   const session = connect(`http://127.0.0.1:${String(port)}`);
-  onTestFinished(() => {
+  onTestFinished(async () => {
+    // Node can loop forever if a client session is destroyed while it is still handling a stream reset.
+    await setImmediate();
     session.destroy();
-    server.forceShutdown();
+    return server.close(0);
   });
   const framed = Buffer.alloc(5 + MESSAGE_BYTES, 'x');
   framed.writeUInt8(0, 0);
   framed.writeUInt32BE(MESSAGE_BYTES, 1);
-  return (bytes) => {
+  return (bytes, ends = bytes === framed.length) => {
     const headers = {
       ':method': 'POST',
       ':path': ECHO.path,
@@ -44,7 +50,7 @@ async function serve(limits: PartialRequestLimits): Promise<(bytes: number) => C
     // In two parts, the first of which ends in the middle of the length.
     stream.write(framed.subarray(0, 3));
     stream.write(framed.subarray(3, bytes));
-    if (bytes === framed.length) stream.end();
+    if (ends) stream.end();
     return stream;
   };
 }
@@ -79,6 +85,12 @@ it('of too much that is half sent, what began first is ended', async () => {
   streams[4]?.end('x');
   await answered;
   expect(streams.map(({ closed }) => closed).slice(2, 4)).toEqual([false, false]);
+});
+
+it('a complete unary request counts until the client half-closes', async () => {
+  const begin = await serve({ bytesMax: complete, stallMsMax: 60_000 });
+  const [first] = [begin(complete, false), begin(complete, false)];
+  expect(await codeOf(first)).toBe(constants.NGHTTP2_ENHANCE_YOUR_CALM);
 });
 
 it('a request that does not go on is ended', async () => {

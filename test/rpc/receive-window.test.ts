@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it } from 'vitest';
+import { http2ServersOf } from '../../src/net/private-apis.js';
 import {
   openConnectionWindows,
   openStreamWindows,
@@ -54,7 +55,7 @@ describe('receive window', () => {
     server = new Server();
     expect(openStreamWindows(server, RECEIVE_WINDOW_BYTES)).toBeUndefined();
     const url = await bind();
-    expect(openConnectionWindows(server, RECEIVE_WINDOW_BYTES)).toBeUndefined();
+    for (const each of http2ServersOf(server)) openConnectionWindows(each, RECEIVE_WINDOW_BYTES);
 
     await expect(announcedWindows(url)).resolves.toEqual({
       stream: 4 * 1024 * 1024,
@@ -84,7 +85,6 @@ describe('receive window', () => {
 
   it('gives a warning instead of an error when the private fields have moved', () => {
     const moved = Object.create(Server.prototype, {}) as Server;
-    expect(openStreamWindows(moved, 1)).toContain('commonServerOptions');
-    expect(openConnectionWindows(moved, 1)).toContain('http2Servers');
+    expect(openStreamWindows(moved, 1)).toContain('write throughput is reduced');
   });
 });

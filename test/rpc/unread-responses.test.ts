@@ -1,28 +1,23 @@
 import { type ClientHttp2Stream, connect, constants } from 'node:http2';
-import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
-import { limitUnreadResponses } from '../../src/rpc/unread-responses.js';
+import { MemoryBudget } from '../../src/base/memory-pool.js';
+import { createGrpcServer } from '../../src/rpc/grpc-server.js';
 import { ECHO } from './test-service.js';
 
 /** More than the receive window of a client takes. */
 const ANSWER_BYTES = 400_000;
 
 it('ends who takes nothing, once too much waits, and nobody who reads', async () => {
-  const server = new Server();
+  const budget = new MemoryBudget(500_000);
+  const server = createGrpcServer({ unreadResponses: { budget, stallMsMax: 500 }, onWarning: expect.fail });
   const echo = (_call: unknown, answer: (error: null, text: string) => void): void =>
     answer(null, 'x'.repeat(ANSWER_BYTES));
   server.addService({ echo: ECHO }, { echo });
-  const port = await new Promise<number>((resolve, reject) => {
-    server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) => {
-      if (error) reject(error);
-      else resolve(bound);
-    });
-  });
-  expect(limitUnreadResponses(server, { bytesMax: 500_000, stallMsMax: 500 })).toBeUndefined();
+  const port = await server.bind('127.0.0.1:0');
   const session = connect(`http://127.0.0.1:${String(port)}`);
   onTestFinished(() => {
     session.destroy();
-    server.forceShutdown();
+    return server.close(0);
   });
   const ask = (): ClientHttp2Stream => {
     const stream = session.request({
@@ -48,4 +43,7 @@ it('ends who takes nothing, once too much waits, and nobody who reads', async ()
   await new Promise((resolve) => reader.on('end', resolve));
   expect(bytes).toBeGreaterThan(ANSWER_BYTES);
   expect(unread.filter(({ closed }) => !closed).length).toBeGreaterThanOrEqual(1);
+  expect(budget.usedBytes).toBeGreaterThan(0);
+  session.destroy();
+  await expect.poll(() => budget.usedBytes).toBe(0);
 });

@@ -79,7 +79,7 @@ export const ALLOWED: Readonly<Record<string, Allowance>> = {
   sim: { folders: ['service', 'broker', 'storage', 'history', ...PURE], packages: [] },
   broker: { folders: ['storage', ...PURE], packages: ['node:'] },
   wire: { folders: ['raft', 'records'], gen: true, packages: ['@bufbuild/protobuf', '@grpc/grpc-js'] },
-  security: { folders: [], packages: ['node:', 'node:fs', '@grpc/grpc-js'] },
+  security: { folders: ['net'], packages: ['node:', 'node:fs', '@grpc/grpc-js'] },
   storage: { folders: PURE, packages: ['node:', 'node:fs'] },
   metrics: { folders: ['cluster'], packages: [] },
   log: { folders: ['raft', 'records'], packages: [] },
@@ -88,7 +88,7 @@ export const ALLOWED: Readonly<Record<string, Allowance>> = {
   raft: { folders: [], packages: [] },
   records: { folders: [], packages: [] },
   history: { folders: [], packages: [] },
-  net: { folders: [], packages: ['node:net', 'node:tls'] },
+  net: { folders: [], packages: ['node:http2', 'node:net', 'node:tls'] },
   errors: { folders: [], packages: [] },
   base: { folders: [], packages: [] },
 };

@@ -77,6 +77,31 @@ export function environmentReads(file: TextFile): Breach[] {
   );
 }
 
+const PRIVATE_API_ADAPTER = 'src/net/private-apis.ts';
+
+/** Members that give access to private fields, or to the event listeners that another library has registered. */
+const INTROSPECTION = ['getOwnPropertySymbols', 'listeners', 'rawListeners', 'removeAllListeners'];
+/** Private fields of Node and grpc-js, and the internal modules of grpc-js. */
+const PRIVATE_NAME = /^(?:_[a-z]\w*|http2Servers|commonServerOptions|kBuffer\w*|@grpc\/grpc-js\/.*)$/;
+
+/** Uses of private Node and grpc-js APIs outside the adapter. */
+export function privateApiUses(file: TextFile): Breach[] {
+  if (!file.path.startsWith('src/') || file.path === PRIVATE_API_ADAPTER) return [];
+  return findNodes(file, (node) => {
+    const isPrivate =
+      (ts.isPropertyAccessExpression(node) &&
+        (node.expression.getText() === 'Reflect' ||
+          PRIVATE_NAME.test(node.name.text) ||
+          (INTROSPECTION.includes(node.name.text) &&
+            ts.isCallExpression(node.parent) &&
+            node.parent.expression === node))) ||
+      (ts.isStringLiteral(node) &&
+        (ts.isElementAccessExpression(node.parent) || ts.isImportDeclaration(node.parent)) &&
+        PRIVATE_NAME.test(node.text));
+    return isPrivate ? `${node.getText()}; use private APIs only in ${PRIVATE_API_ADAPTER}` : undefined;
+  });
+}
+
 /** Tests that are switched off, or that switch off the others. */
 export function focusedOrSkippedTests(file: TextFile): Breach[] {
   const verbs = ['describe', 'it', 'test'];

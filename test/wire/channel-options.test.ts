@@ -1,6 +1,11 @@
 import { Client, credentials, Server, ServerCredentials } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import { clientChannelOptions, peerChannelOptions, serverOptions } from '../../src/wire/channel-options.js';
+import {
+  clientChannelOptions,
+  heartbeatChannelOptions,
+  peerChannelOptions,
+  serverOptions,
+} from '../../src/wire/channel-options.js';
 
 describe('channel options', () => {
   it('no channel retries by itself, nor goes through a proxy, nor shares a connection', () => {
@@ -18,6 +23,11 @@ describe('channel options', () => {
     const limit = 'grpc.max_receive_message_length';
     expect(serverOptions('peer')[limit]).toBe(peerChannelOptions()[limit]);
     expect(serverOptions()[limit]).toBe(clientChannelOptions()[limit]);
+  });
+
+  it('the keepalive of a heartbeat connection outlasts the highest configurable heartbeat timeout', () => {
+    for (const options of [heartbeatChannelOptions(), serverOptions('peer')])
+      expect(options['grpc.keepalive_timeout_ms']).toBeGreaterThan(600_000);
   });
 
   it('a server with these options ends its connections at forceShutdown', async () => {

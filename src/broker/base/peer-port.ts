@@ -200,6 +200,8 @@ export interface PeerEvents {
    * (B26).
    */
   isConnectedTo(peer: BrokerId): boolean;
+  /** Returns whether the failure detector considers the peer alive. */
+  isLinkUp(peer: BrokerId): boolean;
   /** Called when the replication stream to the peer opens. See also `dataStreamClosed`. */
   dataStreamOpened(peer: BrokerId): void;
   dataStreamClosed(peer: BrokerId): void;

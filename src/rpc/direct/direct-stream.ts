@@ -6,17 +6,14 @@
 
 import type { Socket } from 'node:net';
 import { readWithSharedBuffer } from '../../net/socket-reads.js';
+import { PEER_MESSAGE_BYTES_MAX } from '../../wire/channel-options.js';
 import { FLAG, FRAME, frame, MESSAGE_PREFIX_BYTES, STREAM, windowUpdate } from './frames.js';
+import { Keepalive } from './keepalive.js';
+import { MessagePacer, type PacerOptions } from './message-pacer.js';
 import { type Frame, MessageReader } from './message-reader.js';
 import { MessageWriter } from './message-writer.js';
+import { HANDSHAKE_BYTES_MAX, type RequestHolder, type RequestMemory } from './request-memory.js';
 
-/**
- * Interval between HTTP/2 keepalive pings. Each side sends its own pings, so a side that has paused reading is
- * still detected as alive.
- */
-const PING_INTERVAL_MS = 1_000;
-/** Keepalive timeout, in ping intervals. The connection is considered lost if no data arrives for this long. */
-const SILENT_PINGS_MAX = 3;
 /** Flow control threshold. WINDOW_UPDATE frames are sent each time this many bytes have been received. */
 const WINDOW_STEP_BYTES = 16 * 1024 * 1024;
 
@@ -25,21 +22,27 @@ const PING = frame(FRAME.PING, FLAG.NONE, STREAM.CONNECTION, Buffer.alloc(8));
 export interface DirectStreamOptions<In, Out> {
   /** Encodes a message as a list of buffers. The buffers must not be modified afterwards. */
   readonly encode: (message: Out) => readonly Uint8Array[];
-  readonly decode: (bytes: Buffer) => In;
+  readonly decode: PacerOptions<In>['decode'];
   /** Maximum size of the send buffer. The stream closes if a write would exceed this limit. */
   readonly bufferBytesMax: number;
+  /** Returns whether silence in the last keepalive interval indicates a broken connection. Defaults to true. */
+  readonly countsSilence?: (() => boolean) | undefined;
+  /** Limits for the server side. Until the peer is admitted, it may send only a handshake message. */
+  readonly inbound?: { readonly memory: RequestMemory; readonly isAdmitted: () => boolean } | undefined;
   /** Called when the message listener throws an exception. The stream is closed before this callback runs. */
   readonly onThrown?: (error: unknown) => void;
 }
 
-export class DirectStream<In, Out> {
+export class DirectStream<In, Out> implements RequestHolder {
   readonly #socket: Socket;
   readonly #options: DirectStreamOptions<In, Out>;
   readonly #writer: MessageWriter;
+  readonly #reader: MessageReader;
+  readonly #pacer: MessagePacer<In>;
+  readonly #keepalive: Keepalive;
   #listener: (message: In) => void = () => undefined;
   #dataListener: () => void = () => undefined;
-  #pings: NodeJS.Timeout | undefined;
-  #silentPings = 0;
+  #unadmittedBytes = 0;
   #receivedBytes = 0;
 
   /**
@@ -52,25 +55,33 @@ export class DirectStream<In, Out> {
     this.#socket = socket;
     this.#options = options;
     this.#writer = new MessageWriter(socket);
-    const reader = new MessageReader({
-      onMessage: (bytes) => this.#deliver(options.decode(bytes)),
+    this.#pacer = new MessagePacer({
+      decode: options.decode,
+      deliver: (message) => this.#deliver(message),
+      onMalformed: () => this.close(),
+      source: socket,
+    });
+    this.#reader = new MessageReader({
+      messageBytesMax: () => (this.isAdmitted ? PEER_MESSAGE_BYTES_MAX : HANDSHAKE_BYTES_MAX),
+      onMessage: (bytes) => {
+        options.inbound?.memory.release(this);
+        this.#pacer.push(bytes);
+      },
       onFrame: (received) => this.#handleFrame(received),
     });
-    socket.setNoDelay(true);
-    readWithSharedBuffer(socket, (chunk) => {
-      // Start keepalive pings only after the first byte arrives. Until then, the connect timeout applies. That
-      // timeout may be longer than the keepalive timeout.
-      this.#pings ??= setInterval(() => this.#ping(), PING_INTERVAL_MS).unref();
-      this.#silentPings = 0;
-      this.#dataListener();
-      try {
-        reader.take(chunk);
-      } catch {
-        // Malformed input closes the stream and must not crash the process.
-        this.close();
-      }
+    this.#keepalive = new Keepalive({
+      countsSilence: () => (options.countsSilence?.() ?? true) && !socket.isPaused(),
+      // Each side sends its own pings, so a side that has paused reading is still detected as alive.
+      ping: () => this.#sendFrame(PING),
+      expired: () => this.close(),
     });
-    socket.once('close', () => clearInterval(this.#pings));
+    socket.setNoDelay(true);
+    readWithSharedBuffer(socket, (chunk) => this.#read(chunk));
+    socket.once('close', () => {
+      this.#keepalive.stop();
+      this.#pacer.close();
+      options.inbound?.memory.release(this);
+    });
     socket.on('end', () => this.close());
     // Socket errors need no handling because a 'close' event always follows.
     socket.on('error', () => undefined);
@@ -78,6 +89,10 @@ export class DirectStream<In, Out> {
 
   get bufferedBytes(): number {
     return this.#writer.bufferedBytes;
+  }
+
+  get isAdmitted(): boolean {
+    return this.#options.inbound?.isAdmitted() ?? true;
   }
 
   onMessage(listener: (message: In) => void): void {
@@ -100,18 +115,39 @@ export class DirectStream<In, Out> {
     if (this.#checkBufferSpace(MESSAGE_PREFIX_BYTES + sizeBytes)) this.#writer.write(pieces, sizeBytes);
   }
 
-  /** Stops reading from the socket until `resume` is called. */
+  /** Stops delivering messages and reading from the socket until `resume` is called. */
   pause(): void {
-    this.#socket.pause();
+    this.#pacer.pause();
   }
 
   resume(): void {
-    this.#socket.resume();
+    this.#pacer.resume();
   }
 
   /** Closes the stream and discards unsent data. No messages are delivered afterwards. */
   close(): void {
+    this.#pacer.close();
     this.#socket.destroy();
+  }
+
+  abort(): void {
+    this.close();
+  }
+
+  #read(chunk: Buffer): void {
+    this.#keepalive.received();
+    this.#dataListener();
+    try {
+      this.#reader.take(chunk);
+    } catch {
+      // Malformed input closes the stream and must not crash the process.
+      this.close();
+    }
+    // Control frames count too, because each ping adds a response to the send buffer.
+    if (!this.isAdmitted) this.#unadmittedBytes += chunk.length;
+    if (this.#unadmittedBytes > 2 * HANDSHAKE_BYTES_MAX) this.close();
+    const heldBytes = this.#socket.destroyed ? 0 : this.#reader.allocatedBytes + this.#pacer.queuedBytes;
+    this.#options.inbound?.memory.update(this, heldBytes);
   }
 
   #checkBufferSpace(sizeBytes: number): boolean {
@@ -154,12 +190,6 @@ export class DirectStream<In, Out> {
       Buffer.concat(Object.values(STREAM).map((each) => windowUpdate(each, this.#receivedBytes))),
     );
     this.#receivedBytes = 0;
-  }
-
-  #ping(): void {
-    if (!this.#socket.isPaused()) this.#silentPings += 1;
-    if (this.#silentPings > SILENT_PINGS_MAX) this.close();
-    else this.#sendFrame(PING);
   }
 
   #sendFrame(bytes: Buffer): void {

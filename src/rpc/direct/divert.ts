@@ -2,39 +2,47 @@
 
 import type { Server, Socket } from 'node:net';
 import { Server as TlsServer, TLSSocket } from 'node:tls';
+import { interceptEvent } from '../../net/private-apis.js';
 import { HANDSHAKE_MS_MAX } from '../../security/handshakes.js';
 
 /**
- * Passes connections that start with `opening` to `take` instead of the server. With TLS, only connections with a
- * trusted client certificate are diverted. The server rejects untrusted connections with an error message.
- *
- * @param take - Receives each diverted socket with all of its bytes unread.
- * @returns A cleanup function. It closes the connections that have not sent enough bytes to be routed.
+ * Passes connections that start with a given byte sequence to a handler instead of the server. With TLS, only
+ * connections with a trusted client certificate are diverted. The server rejects untrusted connections with an error
+ * message.
  */
-export function divert(server: Server, opening: Buffer, take: (socket: Socket) => void): () => void {
-  const event = server instanceof TlsServer ? 'secureConnection' : 'connection';
-  // The server's built-in connection listener is registered first. Any other listeners still receive every
-  // connection.
-  const [serve] = server.listeners(event) as ((socket: Socket) => void)[];
-  if (serve === undefined) return () => undefined;
-  const undecided = new Set<Socket>();
-  server.off(event, serve);
-  server.on(event, (socket: Socket) => {
-    if (socket instanceof TLSSocket && !socket.authorized) {
-      serve.call(server, socket);
-      return;
-    }
-    undecided.add(socket);
-    socket.once('close', () => undecided.delete(socket));
-    peek(socket, opening, (matches) => {
-      undecided.delete(socket);
-      if (matches) take(socket);
-      else serve.call(server, socket);
+export class Diverter {
+  /** Connections that have not sent enough bytes to be routed. */
+  readonly #undecided = new Set<Socket>();
+  #route: { readonly opening: Buffer; readonly take: (socket: Socket) => void } | undefined;
+
+  /** Diverted connections bypass the connection listeners that the server has at this time, and only those. */
+  watch(server: Server): void {
+    const event = server instanceof TlsServer ? 'secureConnection' : 'connection';
+    interceptEvent(server, event, (socket, serve) => {
+      const route = this.#route;
+      if (route === undefined || (socket instanceof TLSSocket && !socket.authorized)) {
+        serve();
+        return;
+      }
+      this.#undecided.add(socket);
+      socket.once('close', () => this.#undecided.delete(socket));
+      peek(socket, route.opening, (matches) => {
+        this.#undecided.delete(socket);
+        if (matches) route.take(socket);
+        else serve();
+      });
     });
-  });
-  return () => {
-    for (const socket of undecided) socket.destroy();
-  };
+  }
+
+  /** @param take - Receives each socket that starts with `opening`, with all of its bytes unread. */
+  divert(opening: Buffer, take: (socket: Socket) => void): void {
+    this.#route = { opening, take };
+  }
+
+  /** Closes the connections that have not been routed. */
+  close(): void {
+    for (const socket of this.#undecided) socket.destroy();
+  }
 }
 
 /**

@@ -19,6 +19,8 @@ export interface Frame {
 }
 
 export interface ReaderEvents {
+  /** Returns the size limit for the next message. Defaults to the maximum size of an inter-broker message. */
+  messageBytesMax?(): number;
   onMessage(message: Buffer): void;
   /** Called when a frame is complete. `onMessage` is called first for each message that ends in the frame. */
   onFrame(frame: Frame): void;
@@ -41,6 +43,11 @@ export class MessageReader {
 
   constructor(events: ReaderEvents) {
     this.#events = events;
+  }
+
+  /** Number of bytes allocated for the message and the frame that are being received. */
+  get allocatedBytes(): number {
+    return (this.#message?.sizeBytes ?? 0) + (this.#frame?.payload.length ?? 0);
   }
 
   /**
@@ -90,7 +97,8 @@ export class MessageReader {
     const dataBytes = this.#leftBytes - this.#paddingBytes;
     if (dataBytes <= 0) return Math.min(this.#leftBytes, chunk.length - at);
     const taken = (this.#message ?? this.#prefix).take(chunk, at, Math.min(at + dataBytes, chunk.length));
-    if (this.#prefix.isFull) this.#message = messageAfter(this.#prefix.rewind());
+    if (this.#prefix.isFull)
+      this.#message = messageAfter(this.#prefix.rewind(), this.#events.messageBytesMax?.());
     if (this.#message?.isFull === true) {
       this.#events.onMessage(this.#message.rewind());
       this.#message = undefined;
@@ -99,10 +107,10 @@ export class MessageReader {
   }
 }
 
-function messageAfter(prefix: Buffer): FixedBuffer {
+function messageAfter(prefix: Buffer, bytesMax = PEER_MESSAGE_BYTES_MAX): FixedBuffer {
   if (prefix[0] !== 0) throw new RangeError('compressed gRPC messages are not supported');
   const sizeBytes = prefix.readUInt32BE(1);
-  if (sizeBytes > PEER_MESSAGE_BYTES_MAX) throw new RangeError('gRPC message is too large');
+  if (sizeBytes > bytesMax) throw new RangeError('gRPC message is too large');
   return new FixedBuffer(sizeBytes);
 }
 
@@ -119,6 +127,10 @@ class FixedBuffer {
 
   constructor(sizeBytes: number) {
     this.#bytes = Buffer.allocUnsafe(sizeBytes);
+  }
+
+  get sizeBytes(): number {
+    return this.#bytes.length;
   }
 
   get isFull(): boolean {

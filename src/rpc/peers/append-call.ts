@@ -9,18 +9,25 @@ import {
 import { LIMITS } from '../../broker/base/limits.js';
 import { addressProblem, socketAddress } from '../../base/config.js';
 import type { Tls } from '../../security/tls.js';
-import { DirectStream } from '../direct/direct-stream.js';
+import { DirectStream, type DirectStreamOptions } from '../direct/direct-stream.js';
 import { APPEND_OPENING, CLIENT_PREFACE, headers, SERVER_OPENING } from '../direct/frames.js';
-import { decodeAppendEntries, encodeAppendEntries } from './append-codec.js';
-import { decodeAppendReplies, encodeAppendReplies } from './append-reply-codec.js';
+import { encodeAppendEntries } from './append-codec.js';
+import { decodeRequestParts, decodeResponseParts } from './append-parts.js';
+import { encodeAppendReplies } from './append-reply-codec.js';
 
 export type AppendCall = DirectStream<AppendEntriesResponse, AppendEntriesRequest>;
 
 /**
  * Opens an AppendEntries call to a peer. If the peer rejects the call, the call closes without an error. The peer
  * also rejects the heartbeat call, and that call reports the reason.
+ *
+ * @param countsSilence - See `DirectStreamOptions`.
  */
-export function dialAppends(address: string, tls: Tls | undefined): AppendCall {
+export function dialAppends(
+  address: string,
+  tls: Tls | undefined,
+  countsSilence?: () => boolean,
+): AppendCall {
   const socket = socketTo(address, tls);
   const request = headers({
     ':method': 'POST',
@@ -33,7 +40,8 @@ export function dialAppends(address: string, tls: Tls | undefined): AppendCall {
   socket.write(Buffer.concat([APPEND_OPENING, request]));
   return new DirectStream(socket, {
     encode: encodeAppendEntries,
-    decode: decodeAppendReplies,
+    decode: decodeResponseParts,
+    countsSilence,
     bufferBytesMax: LIMITS.peerBufferBytesMax,
   });
 }
@@ -55,13 +63,15 @@ function socketTo(address: string, tls: Tls | undefined): Socket {
 export function acceptAppends(
   socket: Socket,
   onThrown: (error: unknown) => void,
+  options: Pick<DirectStreamOptions<unknown, unknown>, 'countsSilence' | 'inbound'> = {},
 ): DirectStream<AppendEntriesRequest, AppendEntriesResponse> {
   socket.read(CLIENT_PREFACE.length);
   socket.write(SERVER_OPENING);
   return new DirectStream(socket, {
     encode: (replies) => [encodeAppendReplies(replies)],
-    decode: decodeAppendEntries,
+    decode: decodeRequestParts,
     bufferBytesMax: LIMITS.peerBufferBytesMax,
     onThrown,
+    ...options,
   });
 }

@@ -1,6 +1,6 @@
 /** The heartbeat stream to a peer. The stream shares a grpc-js connection with unary calls. */
 
-import type { ClientDuplexStream } from '@grpc/grpc-js';
+import type { ChannelOptions, ClientDuplexStream } from '@grpc/grpc-js';
 import {
   type HeartbeatRequest,
   type HeartbeatResponse,
@@ -9,31 +9,36 @@ import {
 import { LIMITS } from '../../broker/base/limits.js';
 import type { BellwetherError } from '../../errors/bellwether-error.js';
 import { dialWith, type Tls } from '../../security/tls.js';
-import { peerChannelOptions } from '../../wire/channel-options.js';
+import { heartbeatChannelOptions, peerChannelOptions } from '../../wire/channel-options.js';
 import { fromServiceError } from '../../wire/status.js';
+import { Keepalive } from '../direct/keepalive.js';
 import type { PeerCall } from './peer-stream.js';
 
 /** Estimated encoded size of a heartbeat, in bytes. */
 const HEARTBEAT_BYTES = 32;
 
 export class HeartbeatCall implements PeerCall<HeartbeatRequest, HeartbeatResponse> {
-  readonly #newClient: () => RaftServiceClient;
+  readonly #newClient: (channelOptions: ChannelOptions) => RaftServiceClient;
   readonly #client: RaftServiceClient;
   /** Replacement client for unary calls, created when the heartbeat connection has run out of HTTP/2 stream IDs. */
   #replacementClient: RaftServiceClient | undefined;
   readonly #call: ClientDuplexStream<HeartbeatRequest, HeartbeatResponse>;
+  readonly #keepalive: Keepalive;
 
   /**
    * Creates a new gRPC client for each connection attempt. Reusing a client would add the grpc-js reconnect backoff
    * on top of the `PeerStream` backoff.
+   *
+   * @param isLinkUp - While this returns true, a silent connection stays open.
    */
-  constructor(address: string, tls: Tls | undefined) {
-    this.#newClient = () => {
+  constructor(address: string, tls: Tls | undefined, isLinkUp: () => boolean) {
+    this.#newClient = (channelOptions) => {
       const { credentials, options } = dialWith(tls, address);
-      return new RaftServiceClient(address, credentials, { ...peerChannelOptions(), ...options });
+      return new RaftServiceClient(address, credentials, { ...channelOptions, ...options });
     };
-    this.#client = this.#newClient();
+    this.#client = this.#newClient(heartbeatChannelOptions());
     this.#call = this.#client.heartbeat();
+    this.#keepalive = new Keepalive({ countsSilence: () => !isLinkUp(), expired: () => this.close() });
   }
 
   /** The gRPC client to use for unary calls. */
@@ -52,11 +57,14 @@ export class HeartbeatCall implements PeerCall<HeartbeatRequest, HeartbeatRespon
   renewClient(exhausted: RaftServiceClient): void {
     if (this.client !== exhausted) return;
     this.#replacementClient?.close();
-    this.#replacementClient = this.#newClient();
+    this.#replacementClient = this.#newClient(peerChannelOptions());
   }
 
   onMessage(listener: (message: HeartbeatResponse) => void): void {
-    this.#call.on('data', listener);
+    this.#call.on('data', (message: HeartbeatResponse) => {
+      this.#keepalive.received();
+      listener(message);
+    });
   }
 
   onClosed(listener: (error?: BellwetherError) => void): void {
@@ -70,6 +78,7 @@ export class HeartbeatCall implements PeerCall<HeartbeatRequest, HeartbeatRespon
   }
 
   close(): void {
+    this.#keepalive.stop();
     this.#call.cancel();
     this.#client.close();
     this.#replacementClient?.close();

@@ -41,6 +41,7 @@ export class PeerLink {
   readonly #events: PeerEvents;
   #addresses: readonly string[];
   #warnedMs = -Infinity;
+  #hasRecentHeartbeat = false;
   readonly #data: PeerStream<AppendEntriesRequest, AppendEntriesResponse, AppendCall>;
   readonly #heartbeats: PeerStream<HeartbeatRequest, HeartbeatResponse, HeartbeatCall>;
 
@@ -66,7 +67,7 @@ export class PeerLink {
     const common = { addresses, tls, roundTripMs: () => events.roundTripMs(peer) };
     this.#data = new PeerStream({
       ...common,
-      dial: dialAppends,
+      dial: (address, security) => dialAppends(address, security, () => this.#isDataSilenceAbnormal()),
       hello: (): AppendEntriesRequest => ({
         sender: this.#sender,
         appends: [],
@@ -86,7 +87,7 @@ export class PeerLink {
     });
     this.#heartbeats = new PeerStream({
       ...common,
-      dial: (address, security) => new HeartbeatCall(address, security),
+      dial: (address, security) => new HeartbeatCall(address, security, () => events.isLinkUp(peer)),
       hello: (): HeartbeatRequest => ({ sender: this.#sender, sequence: 0 }),
       admits: ({ sender }) => this.#isPeer(sender),
       onOpened: () => {
@@ -96,6 +97,7 @@ export class PeerLink {
         events.heartbeatStreamReconnecting(peer);
       },
       onMessage: ({ confirmedSequence, load }) => {
+        this.#hasRecentHeartbeat = true;
         events.heartbeatConfirmed(peer, confirmedSequence, load);
       },
       onClosed: () => {
@@ -171,6 +173,16 @@ export class PeerLink {
     if (performance.now() < this.#warnedMs + LIMITS.waitLogMs) return;
     this.#warnedMs = performance.now();
     warn(`cannot connect to broker ${this.#peer}: ${message.trim()}`);
+  }
+
+  /**
+   * Called once per keepalive interval. While both connections are silent and the link is up, the network may only be
+   * slow, and the failure detector decides.
+   */
+  #isDataSilenceAbnormal(): boolean {
+    const hadHeartbeat = this.#hasRecentHeartbeat;
+    this.#hasRecentHeartbeat = false;
+    return hadHeartbeat || !this.#events.isLinkUp(this.#peer);
   }
 
   get #sender(): AppendEntriesRequest['sender'] {

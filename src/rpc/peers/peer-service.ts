@@ -5,6 +5,7 @@
 
 import type { Socket } from 'node:net';
 import { type PeerCertificate, TLSSocket } from 'node:tls';
+import type { handleBidiStreamingCall } from '@grpc/grpc-js';
 import {
   type AppendEntriesRequest,
   type AppendEntriesResponse,
@@ -16,10 +17,12 @@ import {
 } from '../../../gen/bellwether/raft/v1/raft_service.js';
 import type { InGroup, PeerEvents } from '../../broker/base/peer-port.js';
 import { LIMITS } from '../../broker/base/limits.js';
+import { PEER_MESSAGE_GROUPS_MAX } from '../../broker/multiraft/outbox.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { ReplicationReply } from '../../raft/messages.js';
 import { asRaftGroupId, asTerm, type BrokerId } from '../../raft/types.js';
 import { brokerProblem } from '../../security/identity.js';
+import { checkCount } from '../../service/call/fields.js';
 import { adaptBidi, type BidiOptions, type BidiStream } from '../adapt-bidi.js';
 import {
   type AdapterOptions,
@@ -28,8 +31,12 @@ import {
   type ServiceHandlers,
   toClientError,
 } from '../adapt.js';
+import { APPEND_OPENING } from '../direct/frames.js';
+import { MessagePacer } from '../direct/message-pacer.js';
+import type { GrpcServer } from '../grpc-server.js';
+import type { PartialRequests } from '../partial-requests.js';
 import { acceptAppends } from './append-call.js';
-import { decodeAppendEntries } from './append-codec.js';
+import { decodeRequestParts } from './append-parts.js';
 import { encodeAppendReplies } from './append-reply-codec.js';
 import {
   announcementFromWire,
@@ -48,14 +55,18 @@ const SMALL_MESSAGE_BYTES = 256;
 /** Maximum encoded size of one Raft group's append reply, in bytes. */
 const REPLY_BYTES = 64;
 
-/** The generated RaftService definition, with optimized codecs for AppendEntries. */
-export const RAFT_SERVICE = {
+/** The generated RaftService definition. AppendEntries requests are decoded later, in parts. */
+const RAFT_SERVICE = {
   ...RaftServiceService,
   appendEntries: {
     ...RaftServiceService.appendEntries,
-    requestDeserialize: decodeAppendEntries,
+    requestDeserialize: (bytes: Buffer) => bytes,
     responseSerialize: encodeAppendReplies,
   },
+};
+
+type RaftHandlers = Omit<ServiceHandlers<RaftServiceServer>, 'appendEntries'> & {
+  appendEntries: handleBidiStreamingCall<Buffer, AppendEntriesResponse>;
 };
 
 type HeartbeatStream = BidiStream<HeartbeatRequest, HeartbeatResponse>;
@@ -79,6 +90,8 @@ interface AppendStream extends Closable {
 }
 
 interface PeerCaller {
+  /** The remote address of a grpc-js connection. */
+  readonly address?: string | undefined;
   /** The caller's TLS client certificate, if it is trusted. */
   readonly certificate?: PeerCertificate;
 }
@@ -101,12 +114,20 @@ export class PeerService {
   readonly #appendStreams = new Map<BrokerId, AppendStream>();
   /** All open streams, each mapped to its peer after the handshake. */
   readonly #streams = new Map<Closable, BrokerId | undefined>();
+  #partialRequests: PartialRequests | undefined;
 
   constructor(options: PeerServiceOptions) {
     this.#options = options;
   }
 
-  get handlers(): ServiceHandlers<RaftServiceServer> {
+  /** Serves the Raft service on a listener, through grpc-js and on direct connections. */
+  serve(server: GrpcServer): void {
+    this.#partialRequests = server.partialRequests;
+    server.addService<RaftHandlers>(RAFT_SERVICE, this.#handlers);
+    server.divert(APPEND_OPENING, (socket) => this.#serveDirect(socket));
+  }
+
+  get #handlers(): RaftHandlers {
     const { events, onInternalError } = this.#options;
     const unary: AdapterOptions = { onInternalError };
     const bidi: BidiOptions = { onInternalError, sendBufferBytesMax: LIMITS.peerBufferBytesMax };
@@ -114,15 +135,17 @@ export class PeerService {
     return {
       requestVote: adaptUnary(async ({ sender, votes }, caller) => {
         const from = this.#admit(sender, caller);
+        checkCount('votes', votes, 0, PEER_MESSAGE_GROUPS_MAX);
         const requests = votes.map((vote) => voteRequestFromWire(from, self, vote));
         const replies = await events.votesRequested(from, requests);
         return { votes: replies.map(voteReplyToWire) };
       }, unary),
-      appendEntries: adaptBidi((stream: BidiStream<AppendEntriesRequest, AppendEntriesResponse>) => {
-        this.#serveAppends(stream, stream.caller);
+      appendEntries: adaptBidi((stream: BidiStream<Buffer, AppendEntriesResponse>) => {
+        this.#serveAppends(paced(stream, onInternalError), stream.caller);
       }, bidi),
       timeoutNow: adaptUnary(({ sender, groups }, caller) => {
         const from = this.#admit(sender, caller);
+        checkCount('groups', groups, 0, PEER_MESSAGE_GROUPS_MAX);
         events.campaignsOrdered(
           from,
           groups.map((order) => timeoutNowFromWire(from, self, order)),
@@ -172,8 +195,18 @@ export class PeerService {
    * Serves a direct connection, which starts with `APPEND_OPENING`. With TLS, the socket's certificate must already
    * have been verified.
    */
-  serveDirect(socket: Socket): void {
-    const stream = acceptAppends(socket, (error) => toClientError(error, this.#options.onInternalError));
+  #serveDirect(socket: Socket): void {
+    const { events, onInternalError } = this.#options;
+    const memory = this.#partialRequests?.memory;
+    const peer = (): BrokerId | undefined => this.#streams.get(stream);
+    const stream: AppendStream = acceptAppends(socket, (error) => toClientError(error, onInternalError), {
+      inbound: memory && { memory, isAdmitted: () => peer() !== undefined },
+      // While the link is up, it is the peer's task to replace a broken connection.
+      countsSilence: () => {
+        const from = peer();
+        return from === undefined || !events.isLinkUp(from);
+      },
+    });
     this.#serveAppends(
       stream,
       socket instanceof TLSSocket ? { certificate: socket.getPeerCertificate() } : {},
@@ -203,13 +236,14 @@ export class PeerService {
     for (const [stream, from] of [...this.#streams]) if (from === peer) stream.close(ended);
   }
 
-  #admit(sender: Sender | undefined, { certificate }: PeerCaller): BrokerId {
+  #admit(sender: Sender | undefined, { address, certificate }: PeerCaller): BrokerId {
     const { events, onPeerContact, hosts } = this.#options;
     const claimed = sender?.brokerId ?? '';
     const problem = certificate && brokerProblem(certificate, claimed, hosts());
     if (problem !== undefined) throw certificateRejected(claimed, problem);
     const peer = identityOf(sender, events.identity.broker);
     events.admit(peer);
+    if (address !== undefined) this.#partialRequests?.admit(address);
     onPeerContact(peer.broker);
     return peer.broker;
   }
@@ -279,6 +313,42 @@ export class PeerService {
       stream.close();
     });
   }
+}
+
+/** Decodes and paces the messages of a grpc-js stream in the same way as those of a direct connection. */
+function paced(
+  stream: BidiStream<Buffer, AppendEntriesResponse>,
+  onInternalError: OnInternalError,
+): AppendStream {
+  let onMessage: (message: AppendEntriesRequest) => void = () => undefined;
+  const close = (error?: BellwetherError): void => {
+    pacer.close();
+    stream.close(error);
+  };
+  const pacer = new MessagePacer({
+    decode: decodeRequestParts,
+    deliver: (message) => {
+      try {
+        onMessage(message);
+      } catch (error) {
+        close(toClientError(error, onInternalError));
+      }
+    },
+    onMalformed: () =>
+      close(new BellwetherError('INVALID_REQUEST', 'the AppendEntries request is malformed')),
+    source: stream,
+  });
+  return {
+    onMessage: (listener) => {
+      onMessage = listener;
+      stream.onMessage((bytes) => pacer.push(bytes));
+    },
+    onClosed: (listener) => stream.onClosed(listener),
+    send: (message, sizeBytes) => void stream.send(message, sizeBytes),
+    pause: () => pacer.pause(),
+    resume: () => pacer.resume(),
+    close,
+  };
 }
 
 function certificateRejected(broker: BrokerId, problem: string): BellwetherError {

@@ -7,11 +7,8 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { LogServiceService } from '../../../gen/bellwether/v1/log_service.js';
 import { MetadataServiceService } from '../../../gen/bellwether/v1/metadata_service.js';
 import { OffsetServiceService } from '../../../gen/bellwether/v1/offset_service.js';
-import {
-  type NestedFields,
-  REQUEST_FIELDS_MAX,
-  REQUEST_NESTED_FIELDS,
-} from '../../../src/rpc/bounded-request.js';
+import { REQUEST_FIELDS_MAX, REQUEST_NESTED_FIELDS } from '../../../src/rpc/bounded-request.js';
+import { ELEMENT_FIELDS_MAX, type NestedFields } from '../../../src/wire/proto-fields.js';
 import { Wire, batchOf, failure, unary } from './wire.js';
 
 const MANY = 2_000_000;
@@ -37,12 +34,22 @@ const partOf = (number: number, content: Buffer): Buffer => {
 };
 
 it.each([
-  ['names in Metadata', MetadataServiceService.metadata.path, empty(0x0a)],
-  ['records in Produce', LogServiceService.produce.path, empty(0x22)],
-  ['headers of one record', LogServiceService.produce.path, partOf(4, empty(0x22))],
-  ['fields of one header', LogServiceService.produce.path, partOf(4, partOf(4, empty(0x0a)))],
-  ['fields of one offset', OffsetServiceService.commitOffsets.path, partOf(2, empty(0x0a))],
-])('too many %s', async (_name, path, request) => {
+  ['names in Metadata', MetadataServiceService.metadata.path, empty(0x0a), REQUEST_FIELDS_MAX],
+  ['records in Produce', LogServiceService.produce.path, empty(0x22), REQUEST_FIELDS_MAX],
+  ['headers of one record', LogServiceService.produce.path, partOf(4, empty(0x22)), ELEMENT_FIELDS_MAX],
+  [
+    'fields of one header',
+    LogServiceService.produce.path,
+    partOf(4, partOf(4, empty(0x0a))),
+    ELEMENT_FIELDS_MAX,
+  ],
+  [
+    'fields of one offset',
+    OffsetServiceService.commitOffsets.path,
+    partOf(2, empty(0x0a)),
+    ELEMENT_FIELDS_MAX,
+  ],
+])('too many %s', async (_name, path, request, fieldsMax) => {
   const client = new Client(wire.at('n1').address, credentials.createInsecure());
   onTestFinished(() => {
     client.close();
@@ -55,7 +62,7 @@ it.each([
   );
   expect(await failure(answer)).toMatchObject({
     reason: 'INVALID_REQUEST',
-    metadata: { fields_max: String(REQUEST_FIELDS_MAX) },
+    metadata: { fields_max: String(fieldsMax) },
   });
 });
 

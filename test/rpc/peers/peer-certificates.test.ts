@@ -5,10 +5,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RaftServiceClient } from '../../../gen/bellwether/raft/v1/raft_service.js';
 import type { PeerEvents } from '../../../src/broker/base/peer-port.js';
-import { APPEND_OPENING } from '../../../src/rpc/direct/frames.js';
 import { dialAppends } from '../../../src/rpc/peers/append-call.js';
 import { createGrpcServer, type GrpcServer } from '../../../src/rpc/grpc-server.js';
-import { PeerService, RAFT_SERVICE } from '../../../src/rpc/peers/peer-service.js';
+import { PeerService } from '../../../src/rpc/peers/peer-service.js';
 import { senderOf } from '../../../src/rpc/peers/convert-raft.js';
 import { dialWith, Tls } from '../../../src/security/tls.js';
 import { brokerFiles, type TlsFiles } from '../../../src/security/tls-files.js';
@@ -44,6 +43,7 @@ beforeAll(async () => {
   const events = {
     identity: { ...identity, broker: 'n1' },
     admit: () => undefined,
+    isLinkUp: () => true,
     appendsReceived: () => undefined,
     dataReceived: () => undefined,
     caughtUp: () => undefined,
@@ -55,9 +55,8 @@ beforeAll(async () => {
     onPeerContact: () => undefined,
     hosts: () => ['127.0.0.1'],
   });
-  server.addService(RAFT_SERVICE, service.handlers);
+  service.serve(server);
   address = `127.0.0.1:${String(await server.bind('127.0.0.1:0'))}`;
-  server.divert(APPEND_OPENING, (socket) => service.serveDirect(socket));
 });
 
 afterAll(async () => {

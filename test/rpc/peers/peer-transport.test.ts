@@ -1,11 +1,9 @@
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { RaftServiceService, type RaftServiceServer } from '../../../gen/bellwether/raft/v1/raft_service.js';
 import type { InGroup, PeerEvents, PeerIdentity } from '../../../src/broker/base/peer-port.js';
 import { BellwetherError } from '../../../src/errors/bellwether-error.js';
 import type { VoteReply } from '../../../src/raft/messages.js';
 import { asRaftGroupId } from '../../../src/raft/types.js';
-import { APPEND_OPENING } from '../../../src/rpc/direct/frames.js';
 import { createGrpcServer, type GrpcServer } from '../../../src/rpc/grpc-server.js';
 import { PeerService } from '../../../src/rpc/peers/peer-service.js';
 import { GrpcPeerTransport } from '../../../src/rpc/peers/peer-transport.js';
@@ -46,14 +44,13 @@ class End implements PeerEvents {
       channelOptions: serverOptions('peer'),
       onWarning: (text) => this.told.push(text),
     });
-    server.addService<RaftServiceServer>(RaftServiceService, this.service.handlers);
+    this.service.serve(server);
     server.onClose(() => {
       this.transport.close();
       this.service.close();
     });
     this.#server = server;
     this.address = `127.0.0.1:${String(await server.bind('127.0.0.1:0'))}`;
-    server.divert(APPEND_OPENING, (socket) => this.service.serveDirect(socket));
     this.transport.start(this, this.service);
     return this;
   }
@@ -80,6 +77,7 @@ class End implements PeerEvents {
   }
 
   isConnectedTo = () => true;
+  isLinkUp = () => true;
   dataStreamOpened = (peer: string) => void this.told.push(`data to ${peer}`);
   dataStreamClosed = (peer: string) => void this.told.push(`no data to ${peer}`);
   heartbeatStreamOpened = (peer: string) => void this.told.push(`beats to ${peer}`);
