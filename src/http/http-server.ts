@@ -17,11 +17,12 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { TLSSocket } from 'node:tls';
 import { BellwetherError } from '../errors/bellwether-error.js';
-import { listenAt } from '../net/listen.js';
+import { admitConnections, listenAt } from '../net/listen.js';
 import { userOfSocket } from '../security/identity.js';
 import type { Tls } from '../security/tls.js';
+import { OpenConnections } from './open-connections.js';
 
-/** Maximum number of open connections. At the limit, the server drops each new connection and closes idle ones. */
+/** Default maximum number of open connections. See `OpenConnections` for the behavior at the limit. */
 const CONNECTIONS_MAX = 100;
 /**
  * Maximum size of the request line and headers. The limit leaves room for cookies, because a browser also sends the
@@ -118,7 +119,7 @@ export class HttpServer {
   readonly #stallMsMax: number;
   #routes: Routes;
   #site: Site | undefined;
-  #connections = 0;
+  readonly #connections: OpenConnections;
 
   constructor(routes: Routes, options: HttpServerOptions) {
     const { onInternalError, tls, connectionsMax = CONNECTIONS_MAX, stallMsMax = STALL_MS_MAX } = options;
@@ -128,21 +129,15 @@ export class HttpServer {
     const server = createNodeServer(tls, stallMsMax, (request, response) =>
       this.#handleRequest(request, response),
     );
-    server.maxConnections = connectionsMax;
     server.timeout = stallMsMax * SILENT_STALLS_MAX;
-    server.on('drop', () => server.closeIdleConnections());
-    server.on('connection', (socket) => {
-      this.#connections += 1;
-      socket.once('close', () => {
-        this.#connections -= 1;
-      });
-    });
+    this.#connections = new OpenConnections(connectionsMax);
+    admitConnections(server, (socket) => this.#connections.admit(socket));
     this.#server = server;
   }
 
   /** Number of open connections. */
   get connections(): number {
-    return this.#connections;
+    return this.#connections.size;
   }
 
   /** Starts listening on HOST:PORT and returns the bound port. See `listenAt` for errors. */
@@ -164,6 +159,7 @@ export class HttpServer {
   }
 
   #handleRequest(request: IncomingMessage, response: ServerResponse): void {
+    response.once('close', this.#connections.beginRequest(request.socket));
     request.socket.setTimeout(this.#stallMsMax);
     const site = this.#site?.covers(pathOf(request)) === true ? this.#site : undefined;
     const sent =

@@ -18,12 +18,12 @@ import {
   electLeaders,
   listPartitionReassignments,
 } from './handlers/partitions.js';
-import { produce } from './handlers/produce.js';
+import { chunkedProduce } from './handlers/large-produce.js';
 import { createTopics, deleteTopics } from './handlers/topics.js';
 import type { ApiHandler } from './handlers/handler.js';
 
 const ALL: readonly ApiHandler[] = [
-  produce,
+  chunkedProduce,
   fetch,
   listOffsets,
   metadata,

@@ -6,38 +6,49 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { LIMITS } from '../broker/base/limits.js';
-import { listenAt } from '../net/listen.js';
+import type { MemoryPool } from '../base/memory-pool.js';
+import type { TaskScheduler } from '../base/task-scheduler.js';
+import type { ConnectionLimit } from '../net/connection-limit.js';
+import { admitConnections, listenAt } from '../net/listen.js';
 import type { Tls } from '../security/tls.js';
 import type { Service } from '../service/service.js';
 import { Connection } from './connection.js';
+import { ConnectionMemory } from './net/connection-memory.js';
 
-/** Maximum number of concurrent connections per listener. */
-const CONNECTIONS_MAX = 10_000;
+/** Maximum time that a connection waits for the broker to start serving. The client then reconnects. */
+const PENDING_MS_MAX = 30_000;
 /** Idle connection timeout. Matches Kafka's default `connections.max.idle.ms`. */
 const IDLE_MS_MAX = 600_000;
 /** Interval between checks for idle and stalled connections. */
 const CHECK_INTERVAL_MS = 1_000;
 
+export interface KafkaServerOptions {
+  readonly connections: ConnectionLimit;
+  readonly memory: MemoryPool;
+  readonly tasks: TaskScheduler;
+  /** TLS configuration. If undefined, the listener uses plaintext. */
+  readonly tls: Tls | undefined;
+  readonly onInternalError: (error: unknown) => void;
+}
+
 export class KafkaServer {
   readonly #server: Server;
+  readonly #options: KafkaServerOptions;
+  readonly #memory: ConnectionMemory;
   readonly #connections = new Set<Connection>();
-  /**
-   * Number of buffered request bytes per connection. The connection that started buffering earliest comes first.
-   */
-  readonly #buffered = new Map<Connection, number>();
-  #bufferedBytes = 0;
-  readonly #pendingSockets: Socket[] = [];
+  /** Sockets that connected before `serve` was called, with their timeouts. */
+  readonly #pendingSockets = new Map<Socket, NodeJS.Timeout>();
   #service: Service | undefined;
   #timer: NodeJS.Timeout | undefined;
-  readonly #onInternalError: (error: unknown) => void;
 
-  constructor(onInternalError: (error: unknown) => void, tls?: Tls) {
-    this.#onInternalError = onInternalError;
+  constructor(options: KafkaServerOptions) {
+    this.#options = options;
+    this.#memory = new ConnectionMemory(options.memory);
     const connect = (socket: Socket): void => this.#connect(socket);
     this.#server =
-      tls?.server('clients', (options) => createTlsServer(options, connect), connect) ??
+      options.tls?.server('clients', (secure) => createTlsServer(secure, connect), connect) ??
       createServer(connect);
-    this.#server.maxConnections = CONNECTIONS_MAX;
+    admitConnections(this.#server, (socket) => options.connections.admit('client', socket));
   }
 
   /**
@@ -62,7 +73,11 @@ export class KafkaServer {
    */
   serve(service: Service): void {
     this.#service = service;
-    for (const socket of this.#pendingSockets.splice(0)) if (!socket.destroyed) this.#connect(socket);
+    for (const [socket, timeout] of this.#pendingSockets) {
+      clearTimeout(timeout);
+      if (!socket.destroyed) this.#connect(socket);
+    }
+    this.#pendingSockets.clear();
     this.#timer = setInterval(() => this.#checkConnections(performance.now()), CHECK_INTERVAL_MS).unref();
   }
 
@@ -72,7 +87,7 @@ export class KafkaServer {
     const closed = new Promise<void>((resolve) => {
       this.#server.close(() => resolve());
     });
-    for (const socket of this.#pendingSockets) socket.destroy();
+    for (const socket of this.#pendingSockets.keys()) socket.destroy();
     for (const connection of this.#connections) connection.end();
     const timer = setTimeout(() => {
       for (const connection of this.#connections) connection.destroy();
@@ -83,44 +98,30 @@ export class KafkaServer {
 
   #connect(socket: Socket): void {
     if (this.#service === undefined) {
-      this.#pendingSockets.push(socket);
+      const timeout = setTimeout(() => socket.destroy(), PENDING_MS_MAX).unref();
+      this.#pendingSockets.set(socket, timeout);
       socket.on('error', () => undefined);
+      socket.once('close', () => {
+        clearTimeout(timeout);
+        this.#pendingSockets.delete(socket);
+      });
       return;
     }
     const connection = new Connection(socket, this.#service, {
-      onBuffered: (bytes) => this.#setBuffered(connection, bytes),
-      onClosed: () => {
-        this.#setBuffered(connection, 0);
-        this.#connections.delete(connection);
-      },
-      onInternalError: this.#onInternalError,
+      memory: this.#memory,
+      tasks: this.#options.tasks,
+      onClosed: () => this.#connections.delete(connection),
+      onInternalError: this.#options.onInternalError,
     });
     this.#connections.add(connection);
   }
 
-  #setBuffered(connection: Connection, bytes: number): void {
-    this.#bufferedBytes += bytes - (this.#buffered.get(connection) ?? 0);
-    if (bytes === 0) this.#buffered.delete(connection);
-    else this.#buffered.set(connection, bytes);
-    if (this.#bufferedBytes <= LIMITS.partialRequestBytesMax) return;
-    const [first] = this.#buffered.keys();
-    first?.destroy();
-  }
-
   #checkConnections(nowMs: number): void {
-    const unread = new Map<Connection, number>();
     for (const connection of this.#connections) {
-      const bytes = connection.unreadBytes(nowMs);
       const inactiveMs = nowMs - connection.lastActiveMs;
-      if (bytes > 0 && inactiveMs >= LIMITS.unreadStallMsMax) unread.set(connection, bytes);
       const isStalled = connection.hasPartialRequest && inactiveMs >= LIMITS.partialRequestStallMsMax;
       if (isStalled || (connection.isIdle && inactiveMs >= IDLE_MS_MAX)) connection.destroy();
     }
-    let total = [...unread.values()].reduce((sum, bytes) => sum + bytes, 0);
-    for (const [connection, bytes] of unread) {
-      if (total <= LIMITS.unreadBytesMax) return;
-      total -= bytes;
-      connection.destroy();
-    }
+    this.#memory.check(nowMs);
   }
 }

@@ -3,14 +3,28 @@
  * body.
  */
 
-import { API_VERSIONS } from './protocol/apis.js';
+import { API_VERSIONS, PRODUCE } from './protocol/apis.js';
+import { JOIN_GROUP, LEAVE_GROUP, SYNC_GROUP } from './protocol/group-apis.js';
 import { invariant } from '../base/invariant.js';
 import { KAFKA_ERROR } from './protocol/error-codes.js';
 import type { ApiHandler } from './handlers/handler.js';
 import { SASL_AUTHENTICATE } from './protocol/sasl-apis.js';
-import { codecOf, type Shape, type ValueOf } from './protocol/schema.js';
+import { codecOf, readTags, type Shape, type ValueOf } from './protocol/schema.js';
 import { API_HANDLERS } from './api-handlers.js';
-import { MalformedMessageError, WireReader, WireWriter } from './protocol/wire.js';
+import { MalformedMessageError, type Steps, WireReader, WireWriter } from './protocol/wire.js';
+
+/** Maximum size of a request that contains no records. */
+const CONTROL_REQUEST_BYTES_MAX = 16_777_216;
+
+/**
+ * Lower element limits, by API key, for requests whose arrays are processed in one step. A consumer group has at most
+ * 10,000 members.
+ */
+const ELEMENTS_MAX_BY_API: ReadonlyMap<number, number> = new Map([
+  [JOIN_GROUP.key, 100],
+  [SYNC_GROUP.key, 10_000],
+  [LEAVE_GROUP.key, 10_000],
+]);
 
 export interface Request {
   readonly handler: ApiHandler;
@@ -31,6 +45,7 @@ export interface Request {
 export function readRawSaslToken(frame: Buffer): Request {
   const handler = API_HANDLERS.get(SASL_AUTHENTICATE.key);
   invariant(handler !== undefined, 'no request handler is registered for SaslAuthenticate');
+  checkSize(SASL_AUTHENTICATE.key, frame);
   const size = Buffer.alloc(4);
   size.writeInt32BE(frame.length);
   const body = new WireReader(Buffer.concat([size, frame]));
@@ -58,6 +73,8 @@ export function readRequest(frame: Buffer): Request {
   const correlationId = reader.int32();
   const handler = API_HANDLERS.get(key);
   if (handler === undefined) throw new MalformedMessageError(`unsupported API key ${String(key)}`);
+  checkSize(key, frame);
+  reader.limitElements(ELEMENTS_MAX_BY_API.get(key) ?? Infinity);
   const { versions, flexible } = handler.api;
   const isSupported = requestedVersion >= versions[0] && requestedVersion <= versions[1];
   // A client sends ApiVersions before it knows which versions the broker supports. If the request version is
@@ -79,7 +96,7 @@ export function readRequest(frame: Buffer): Request {
     );
   const isFlexible = requestedVersion >= flexible;
   const clientId = reader.take(Math.max(0, reader.int16())).toString();
-  if (isFlexible) skipTags(reader);
+  if (isFlexible) readTags(reader, [], {});
   return {
     handler,
     requestedVersion,
@@ -91,13 +108,11 @@ export function readRequest(frame: Buffer): Request {
   };
 }
 
-function skipTags(reader: WireReader): void {
-  const count = reader.uvarint();
-  reader.reserveElements(count);
-  for (let i = 0; i < count; i++) {
-    reader.uvarint();
-    reader.take(reader.uvarint());
-  }
+function checkSize(key: number, frame: Buffer): void {
+  if (key !== PRODUCE.key && frame.length > CONTROL_REQUEST_BYTES_MAX)
+    throw new MalformedMessageError(
+      `request of ${String(frame.length)} bytes is too large for API key ${String(key)}`,
+    );
 }
 
 /**
@@ -105,12 +120,19 @@ function skipTags(reader: WireReader): void {
  *
  * @throws MalformedMessageError if the body is malformed
  */
-export function decodeRequestBody({ handler, version, requestedVersion, body }: Request): ValueOf<Shape> {
-  return version === requestedVersion ? codecOf(handler.api, version).request.read(body) : {};
+export function* decodeRequestBody({
+  handler,
+  version,
+  requestedVersion,
+  body,
+}: Request): Steps<ValueOf<Shape>> {
+  if (version !== requestedVersion) return {};
+  const codec = codecOf(handler.api, version).request;
+  return codec.steps === undefined ? codec.read(body) : yield* codec.steps.read(body);
 }
 
 /** Encodes a response frame as a list of buffers. */
-export function encodeResponse(request: Request, response: ValueOf<Shape>): readonly Uint8Array[] {
+export function* encodeResponse(request: Request, response: ValueOf<Shape>): Steps<readonly Uint8Array[]> {
   const { handler, version, correlationId, isFlexible } = request;
   if (request.isRawSaslToken === true)
     return encodeRawSaslToken(response as ValueOf<typeof SASL_AUTHENTICATE.response>);
@@ -120,7 +142,9 @@ export function encodeResponse(request: Request, response: ValueOf<Shape>): read
   // The ApiVersions response header never has tagged fields, because the client must parse it before it knows which
   // versions are flexible.
   if (isFlexible && handler.api.key !== API_VERSIONS.key) writer.uvarint(0);
-  codecOf(handler.api, version).response.write(writer, response);
+  const codec = codecOf(handler.api, version).response;
+  if (codec.steps === undefined) codec.write(writer, response);
+  else yield* codec.steps.write(writer, response);
   const pieces = writer.finish();
   size(writer.size - 4);
   return pieces;

@@ -1,6 +1,6 @@
 /** Binds a TCP server to the requested port or, optionally, to the next free port. */
 
-import type { Server } from 'node:net';
+import type { Server, Socket } from 'node:net';
 import { socketAddress } from '../base/config.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
 
@@ -29,11 +29,25 @@ export async function listenAt(server: Server, address: string): Promise<number>
   }
 }
 
+/**
+ * Passes each accepted socket to `admit` before the server handles it, and therefore before any TLS handshake. Destroys
+ * the socket if `admit` returns false.
+ */
+export function admitConnections(server: Server, admit: (socket: Socket) => boolean): void {
+  const listeners = server.listeners('connection') as ((socket: Socket) => void)[];
+  server.removeAllListeners('connection');
+  server.on('connection', (socket) => {
+    if (admit(socket)) for (const listener of listeners) listener.call(server, socket);
+    else socket.destroy();
+  });
+}
+
 function listen(server: Server, host: string, port: number): Promise<number> {
   return new Promise((resolve, reject) => {
     server.once('error', reject);
     server.listen({ host, port }, () => {
-      server.off('error', reject);
+      // A later error is a failed accept, such as EMFILE. It affects one connection and must not end the process.
+      server.off('error', reject).on('error', () => undefined);
       const bound = server.address();
       resolve(typeof bound === 'object' && bound !== null ? bound.port : port);
     });

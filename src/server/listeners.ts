@@ -16,6 +16,7 @@ import { type UserServiceServer, UserServiceService } from '../../gen/bellwether
 import { LIMITS } from '../broker/base/limits.js';
 import { isLoopback, splitAddress } from '../base/config.js';
 import { KafkaServer } from '../kafka/kafka-server.js';
+import type { ConnectionLimit } from '../net/connection-limit.js';
 import type { AdapterOptions } from '../rpc/adapt.js';
 import { createGrpcServer, type GrpcServer } from '../rpc/grpc-server.js';
 import { adminHandlers } from '../rpc/handlers/admin.js';
@@ -55,6 +56,7 @@ export interface ListenerOptions {
   readonly closers: Closers;
   readonly memory: MemoryPool;
   readonly tasks: TaskScheduler;
+  readonly connections: ConnectionLimit;
   /** TLS configuration. If undefined, the listener uses plaintext. */
   readonly tls: Tls | undefined;
   readonly onWarning: (text: string) => void;
@@ -70,6 +72,7 @@ export async function openPeerListener(address: string, options: ListenerOptions
   const { closers, tls, onWarning } = options;
   const server = createGrpcServer({
     channelOptions: serverOptions('peer'),
+    admitConnection: (socket) => options.connections.admit('peer', socket),
     callers: 'brokers',
     partialRequests: {
       budget: options.memory.budgets.peer_requests,
@@ -95,6 +98,7 @@ export async function openClientListener(
 ): Promise<Listener> {
   const { closers, tls, onWarning } = options;
   const server = createGrpcServer({
+    admitConnection: (socket) => options.connections.admit('client', socket),
     channelOptions: serverOptions('client'),
     tls,
     partialRequests: { budget: options.memory.budgets.requests, stallMsMax: LIMITS.partialRequestStallMsMax },
@@ -114,9 +118,8 @@ export interface KafkaListener {
 
 /** @throws BellwetherError ADDRESS_UNAVAILABLE */
 export async function openKafkaListener(address: string, options: ListenerOptions): Promise<KafkaListener> {
-  const { closers, tls, onInternalError } = options;
-  const server = new KafkaServer(onInternalError, tls);
-  closers.push(() => server.close(CLOSE_GRACE_MS));
+  const server = new KafkaServer(options);
+  options.closers.push(() => server.close(CLOSE_GRACE_MS));
   const port = await server.listen(address);
   return { server, address: `${splitAddress(address).host}:${String(port)}` };
 }
@@ -138,7 +141,11 @@ export interface HttpListener {
 export async function openHttpListener(address: string, options: ListenerOptions): Promise<HttpListener> {
   const { closers, onInternalError } = options;
   const tls = isLoopback(address) ? undefined : options.tls;
-  const server = new HttpServer(STARTING_ROUTES, { onInternalError, tls });
+  const server = new HttpServer(STARTING_ROUTES, {
+    onInternalError,
+    tls,
+    connectionsMax: options.connections.quotas.http,
+  });
   server.serve(STARTING_ROUTES, STARTING_SITE);
   closers.push(() => server.close());
   const port = await server.listen(address);

@@ -16,6 +16,8 @@ import type { BrokerConfig } from './broker-config.js';
 import { socketAddress } from '../base/config.js';
 import type { BellwetherError } from '../errors/bellwether-error.js';
 import { BrokerMetrics } from '../metrics/broker-metrics.js';
+import { ConnectionLimit } from '../net/connection-limit.js';
+import { descriptorLimit } from '../storage/fs/descriptors.js';
 import { PeerService } from '../rpc/peers/peer-service.js';
 import { GrpcPeerTransport } from '../rpc/peers/peer-transport.js';
 import { isBrokerCertificate } from '../security/identity.js';
@@ -136,7 +138,8 @@ export async function bindBroker(options: StartOptions): Promise<BoundBroker> {
     const shared = { memory: new MemoryPool(config.memoryPoolBytes), tasks: new TaskScheduler(systemClock) };
     const decompressor = new Decompressor({ ...shared, onWarning });
     closers.push(() => decompressor.close());
-    const listening = { closers, tls, onWarning, onInternalError, ...shared };
+    const connections = new ConnectionLimit(descriptorLimit(), onWarning);
+    const listening = { closers, connections, tls, onWarning, onInternalError, ...shared };
     const http =
       config.httpListen === undefined ? undefined : await openHttpListener(config.httpListen, listening);
     const storage = await openStorage(options, closers, metrics, shared.tasks);

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { HttpServer, type HttpServerOptions, type Site } from '../../src/http/http-server.js';
+import { STARTING_ROUTES, STARTING_SITE } from '../../src/http/routes.js';
 import { brokerFiles } from '../../src/security/tls-files.js';
 import { Tls } from '../../src/security/tls.js';
 import { authority, brokerFolder, userFiles } from '../security/certificates.js';
@@ -96,11 +97,41 @@ describe('the HTTP listener', () => {
       await once(socket, 'data');
     }
     expect(server.connections).toBe(3);
-    const answers = async (): Promise<boolean> => {
-      const answer = await fetch(`${url}/good`).catch(() => undefined);
-      return answer?.status === 200;
-    };
-    expect((await answers()) || (await answers())).toBe(true);
+    const closed = Promise.race(holding.map((socket, nth) => once(socket, 'close').then(() => nth)));
+    expect((await fetch(`${url}/good`)).status).toBe(200);
+    expect(await closed).toBe(0);
+    expect(server.connections).toBe(3);
+  });
+
+  it('replaces connections that never sent a request, and keeps a busy one', async () => {
+    const { server, port, url } = await start({ connectionsMax: 3 });
+    let finish = (): void => undefined;
+    const started = new Promise<void>((resolve) => {
+      const reply = (): Promise<{ status: number; body: string }> =>
+        new Promise((respond) => {
+          finish = () => respond({ status: 200, body: 'done' });
+          resolve();
+        });
+      server.serve(
+        { '/open': { reply: () => ({ status: 200, body: '' }) } },
+        { covers: (path) => path === '/slow', reply },
+      );
+    });
+    const slow = fetch(`${url}/slow`);
+    await started;
+    for (let i = 0; i < 10; i++) await once(dial(port), 'connect');
+    expect((await fetch(`${url}/open`)).status).toBe(200);
+    finish();
+    expect(await (await slow).text()).toBe('done');
+  });
+
+  it('responds with 503 to every path except the liveness probe during startup', async () => {
+    const { server, url } = await start();
+    server.serve(STARTING_ROUTES, STARTING_SITE);
+    const statuses = ['/livez', '/readyz', '/metrics', '/console/'].map(
+      async (path) => (await fetch(url + path)).status,
+    );
+    expect(await Promise.all(statuses)).toEqual([200, 503, 503, 503]);
   });
 
   it('tells a defect to the log and not to the caller', async () => {

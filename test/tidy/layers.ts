@@ -57,6 +57,7 @@ export const ALLOWED: Readonly<Record<string, Allowance>> = {
       'rpc',
       'kafka',
       'http',
+      'net',
       'service',
       'broker',
       'wire',

@@ -5,6 +5,7 @@ import { DESCRIBE_ACLS, DESCRIBE_CLUSTER, DESCRIBE_LOG_DIRS } from '../protocol/
 import { endpointsOf, NO_BROKER } from './endpoints.js';
 import { KAFKA_ERROR } from '../protocol/error-codes.js';
 import { serve } from './handler.js';
+import { mapInSlices, partitionsByTopic } from './slices.js';
 
 const CALL = { timeoutMs: LIMITS.defaultTimeoutMs };
 const ENDPOINT_TYPE_BROKER = 1;
@@ -28,23 +29,23 @@ export const describeCluster = serve(DESCRIBE_CLUSTER, async (_, { service, call
  * Handles DescribeLogDirs. Reports only the partitions that this broker leads, so the sum over all brokers counts
  * each partition once.
  */
-export const describeLogDirs = serve(DESCRIBE_LOG_DIRS, async ({ topics: wanted }, { service, caller }) => {
+export const describeLogDirs = serve(DESCRIBE_LOG_DIRS, async ({ topics: wanted }, context) => {
+  const { service, caller } = context;
+  const requested = wanted && (await partitionsByTopic(context, wanted, ({ topic }) => [topic, []]));
   const known = await service.lookUpTopics(caller, {}, CALL).catch(() => []);
   const names = known.flatMap((each) => (each instanceof BellwetherError ? [] : [each.topic]));
-  const topics = await Promise.all(
-    names
-      .filter((name) => wanted?.some(({ topic }) => topic === name) ?? true)
-      .map(async (name) => ({
-        name,
-        partitions: (await service.describeLogs(caller, { topic: name }, CALL)).map(
-          ({ partition, bytes }) => ({
-            partitionIndex: partition,
-            partitionSize: bytes,
-            offsetLag: 0,
-            isFutureKey: false,
-          }),
-        ),
+  const topics = await mapInSlices(
+    context,
+    names.filter((name) => requested?.has(name) ?? true),
+    async (name) => ({
+      name,
+      partitions: (await service.describeLogs(caller, { topic: name }, CALL)).map(({ partition, bytes }) => ({
+        partitionIndex: partition,
+        partitionSize: bytes,
+        offsetLag: 0,
+        isFutureKey: false,
       })),
+    }),
   );
   const led = topics.filter(({ partitions }) => partitions.length > 0);
   const result = { errorCode: KAFKA_ERROR.NONE, logDir: '/data', topics: led };

@@ -4,7 +4,9 @@ import { BellwetherError } from '../../errors/bellwether-error.js';
 import { ALTER_CONFIGS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS } from '../protocol/admin-apis.js';
 import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { type RequestContext, serve } from './handler.js';
+import { distinct, mapInSlices } from './slices.js';
 import {
+  checkConfigCount,
   updateListConfig,
   describeTopicConfigs,
   type DescribedConfig,
@@ -40,22 +42,21 @@ interface Resource {
  * Runs `act` for each resource and returns one result per resource, with an error code and message if `act` failed.
  */
 async function each<R extends Resource, T extends object>(
+  context: RequestContext,
   resources: readonly R[],
   act: (resource: R) => Promise<T>,
   failed: T,
 ) {
-  return Promise.all(
-    resources.map(async (resource) => {
-      const { resourceType, resourceName } = resource;
-      try {
-        return { resourceType, resourceName, errorCode: KAFKA_ERROR.NONE, ...(await act(resource)) };
-      } catch (error) {
-        if (!(error instanceof BellwetherError)) throw error;
-        const errorCode = codeOf(error, 'configs');
-        return { resourceType, resourceName, errorCode, errorMessage: error.message, ...failed };
-      }
-    }),
-  );
+  return mapInSlices(context, resources, async (resource) => {
+    const { resourceType, resourceName } = resource;
+    try {
+      return { resourceType, resourceName, errorCode: KAFKA_ERROR.NONE, ...(await act(resource)) };
+    } catch (error) {
+      if (!(error instanceof BellwetherError)) throw error;
+      const errorCode = codeOf(error, 'configs');
+      return { resourceType, resourceName, errorCode, errorMessage: error.message, ...failed };
+    }
+  });
 }
 
 function checkTopic({ resourceType }: Resource): void {
@@ -65,7 +66,11 @@ function checkTopic({ resourceType }: Resource): void {
 
 export const describeConfigs = serve(DESCRIBE_CONFIGS, async ({ resources }, context) => ({
   results: await each(
-    resources,
+    context,
+    // A resource that lists its config names cannot make the response much larger than the request.
+    await distinct(context, resources, ({ resourceType, resourceName, configurationKeys }, index) =>
+      configurationKeys?.length ? String(index) : `${String(resourceType)}/${resourceName}`,
+    ),
     async ({ resourceType, resourceName: topic, configurationKeys: names }) => {
       if (resourceType === RESOURCE.BROKER) {
         const settings = await brokerConfigs(context);
@@ -82,6 +87,7 @@ export const describeConfigs = serve(DESCRIBE_CONFIGS, async ({ resources }, con
 /** Handles AlterConfigs. Configs that the request omits are reset to their defaults. */
 export const alterConfigs = serve(ALTER_CONFIGS, async ({ resources, validateOnly }, context) => ({
   responses: await each(
+    context,
     resources,
     async ({ configs, ...resource }) => {
       checkTopic(resource);
@@ -98,9 +104,11 @@ export const incrementalAlterConfigs = serve(
   INCREMENTAL_ALTER_CONFIGS,
   async ({ resources, validateOnly }, context) => ({
     responses: await each(
+      context,
       resources,
       async ({ configs, ...resource }) => {
         checkTopic(resource);
+        checkConfigCount(configs);
         const topic = resource.resourceName;
         if (configs.some(({ configOperation }) => !OPERATIONS.includes(configOperation))) {
           throw new BellwetherError(

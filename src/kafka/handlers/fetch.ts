@@ -3,7 +3,9 @@ import type { FetchOutcome } from '../../service/records/fetch-partitions.js';
 import { FETCH } from '../protocol/apis.js';
 import { leaderHints, NO_BROKER } from './endpoints.js';
 import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
+import type { ValueOf } from '../protocol/schema.js';
 import { serve } from './handler.js';
+import { CHUNK_ELEMENTS, distinct, flattenPartitions, mapInSlices } from './slices.js';
 
 /**
  * Maximum record bytes in a Fetch response, regardless of the client's limit. The first batch is returned even if
@@ -13,6 +15,8 @@ const RESPONSE_BYTES_MAX = 8_388_608;
 const NO_OFFSET = -1;
 /** Value of `currentLeaderEpoch` when the client does not specify a leader epoch. */
 const NO_LEADER_EPOCH = -1;
+
+type PartitionResponse = ValueOf<typeof FETCH.response>['responses'][number]['partitions'][number];
 
 /**
  * Handles Fetch for the partitions that this broker leads. Incremental fetch sessions are not supported, so every
@@ -24,13 +28,21 @@ export const fetch = serve(FETCH, async (request, context) => {
   if (request.sessionId !== 0) {
     return { errorCode: KAFKA_ERROR.FETCH_SESSION_ID_NOT_FOUND, sessionId: 0, responses: [] };
   }
-  const partitions = request.topics.flatMap(({ topic, topicId, partitions: wanted }) =>
-    wanted.map(({ partition, fetchOffset: offset, partitionMaxBytes: bytesMax, currentLeaderEpoch }) => {
-      const term =
-        context.version < 9 || currentLeaderEpoch === NO_LEADER_EPOCH ? undefined : currentLeaderEpoch;
-      return { topic, topicId, partition, offset, bytesMax, term };
-    }),
-  );
+  const listed = await flattenPartitions(context, request.topics, (source, wanted) => {
+    const { partition, fetchOffset: offset, partitionMaxBytes: bytesMax, currentLeaderEpoch } = wanted;
+    const term =
+      context.version < 9 || currentLeaderEpoch === NO_LEADER_EPOCH ? undefined : currentLeaderEpoch;
+    return { topic: source.topic, topicId: source.topicId, partition, offset, bytesMax, term };
+  });
+  const isLarge = listed.length > CHUNK_ELEMENTS;
+  // A waiting fetch checks all of its partitions in one step, so a large request must not repeat a partition.
+  const partitions = isLarge
+    ? await distinct(
+        context,
+        listed,
+        ({ topic, topicId, partition }) => `${topic}/${topicId}/${String(partition)}`,
+      )
+    : listed;
   const { minBytes: bytesMin, maxWaitMs: waitMs } = request;
   const bytesMax = Math.min(request.maxBytes, RESPONSE_BYTES_MAX);
   const isIdentified = context.connection.software.name !== '';
@@ -45,25 +57,30 @@ export const fetch = serve(FETCH, async (request, context) => {
     context,
     outcomes.filter((outcome) => outcome instanceof BellwetherError),
   );
-  let nth = 0;
+  const responses: { topic: string; topicId: string; partitions: PartitionResponse[] }[] = [];
+  const respond = (
+    { topic, topicId, partition: partitionIndex }: (typeof partitions)[number],
+    nth: number,
+  ): void => {
+    const outcome = outcomes[nth];
+    const currentLeader = outcome instanceof BellwetherError ? hints.of(outcome) : undefined;
+    const data = {
+      partitionIndex,
+      preferredReadReplica: NO_BROKER,
+      ...toPartitionData(outcome),
+      currentLeader,
+    };
+    const last = responses.at(-1);
+    if (last?.topic === topic && last.topicId === topicId) last.partitions.push(data);
+    else responses.push({ topic, topicId, partitions: [data] });
+  };
+  if (isLarge) await mapInSlices(context, partitions, respond);
+  else partitions.forEach(respond);
   return {
     throttleTimeMs,
     errorCode: KAFKA_ERROR.NONE,
     sessionId: 0,
-    responses: request.topics.map(({ topic, topicId, partitions: wanted }) => ({
-      topic,
-      topicId,
-      partitions: wanted.map(({ partition: partitionIndex }) => {
-        const outcome = outcomes[nth++];
-        const currentLeader = outcome instanceof BellwetherError ? hints.of(outcome) : undefined;
-        return {
-          partitionIndex,
-          preferredReadReplica: NO_BROKER,
-          ...toPartitionData(outcome),
-          currentLeader,
-        };
-      }),
-    })),
+    responses,
     nodeEndpoints: hints.endpoints,
   };
 });

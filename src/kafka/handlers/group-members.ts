@@ -4,6 +4,7 @@ import { endpointsOf, NO_BROKER } from './endpoints.js';
 import { codeOf, groupErrorCode, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { FIND_COORDINATOR, HEARTBEAT, JOIN_GROUP, LEAVE_GROUP, SYNC_GROUP } from '../protocol/group-apis.js';
 import { type RequestContext, serve } from './handler.js';
+import { mapInSlices } from './slices.js';
 
 /**
  * Call options for group membership requests. No call timeout is set, because the group's session timeout and
@@ -26,12 +27,10 @@ const KEY_TYPE_TRANSACTION = 1;
 
 export const findCoordinator = serve(FIND_COORDINATOR, async ({ key, keyType, coordinatorKeys }, context) => {
   const names = context.version >= 4 ? coordinatorKeys : [key];
-  const coordinators = await Promise.all(
-    names.map(async (name) => ({
-      key: name,
-      ...(await coordinatorOf(name, keyType === KEY_TYPE_TRANSACTION, context)),
-    })),
-  );
+  const coordinators = await mapInSlices(context, names, async (name) => ({
+    key: name,
+    ...(await coordinatorOf(name, keyType === KEY_TYPE_TRANSACTION, context)),
+  }));
   return { ...(coordinators[0] ?? NO_COORDINATOR), coordinators };
 });
 

@@ -5,39 +5,48 @@ import type { PartitionRef } from '../../service/call/operation.js';
 import { codeOf, groupErrorCode, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { OFFSET_COMMIT, OFFSET_FETCH } from '../protocol/group-apis.js';
 import { type RequestContext, serve } from './handler.js';
+import {
+  CHUNK_ELEMENTS,
+  distinct,
+  flattenPartitions,
+  mapChunks,
+  mapInSlices,
+  partitionsByTopic,
+} from './slices.js';
 
 const CALL = { timeoutMs: LIMITS.defaultTimeoutMs };
 const NONE = -1;
 
-export const offsetCommit = serve(OFFSET_COMMIT, async (request, { service, caller }) => {
+/** Maximum number of one OffsetFetch request's groups that are read at the same time. Each can cover all partitions. */
+const GROUPS_IN_FLIGHT_MAX = 4;
+
+export const offsetCommit = serve(OFFSET_COMMIT, async (request, context) => {
+  const { service, caller } = context;
   const { groupId: group, generationId: generation, memberId, groupInstanceId: instanceId, topics } = request;
-  const offsets = topics.flatMap(({ name: topic, partitions }) =>
-    partitions.map(
-      ({ partitionIndex: partition, committedOffset: offset, committedMetadata: note = '' }) => ({
-        topic,
-        partition,
-        offset,
-        note,
-      }),
-    ),
+  const all = await flattenPartitions(
+    context,
+    topics,
+    (
+      { name: topic },
+      { partitionIndex: partition, committedOffset: offset, committedMetadata: note = '' },
+    ) => ({ topic, partition, offset, note }),
   );
   const member = { memberId, generation, instanceId };
-  const codeAt = await (async (): Promise<(nth: number) => number> => {
+  const chunks = await mapChunks(context, all, async (offsets) => {
     try {
       const stored = await service.commitAsMember(caller, { group, member, offsets }, CALL);
-      if (isGroupRejection(stored)) return () => groupErrorCode(stored);
-      return (nth) => {
-        const error = stored[nth];
-        return error === undefined ? KAFKA_ERROR.NONE : codeOf(error, 'offsetCommit');
-      };
+      if (isGroupRejection(stored)) return offsets.map(() => groupErrorCode(stored));
+      return stored.map((error) => (error === undefined ? KAFKA_ERROR.NONE : codeOf(error, 'offsetCommit')));
     } catch (error) {
       if (!(error instanceof BellwetherError)) throw error;
-      return () => codeOf(error, 'offsetCommit');
+      return offsets.map(() => codeOf(error, 'offsetCommit'));
     }
-  })();
+  });
+  const codeAt = (nth: number): number =>
+    chunks[Math.floor(nth / CHUNK_ELEMENTS)]?.[nth % CHUNK_ELEMENTS] ?? KAFKA_ERROR.UNKNOWN_SERVER_ERROR;
   let nth = 0;
   return {
-    topics: topics.map(({ name, partitions }) => ({
+    topics: await mapInSlices(context, topics, ({ name, partitions }) => ({
       name,
       partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: codeAt(nth++) })),
     })),
@@ -45,12 +54,19 @@ export const offsetCommit = serve(OFFSET_COMMIT, async (request, { service, call
 });
 
 export const offsetFetch = serve(OFFSET_FETCH, async ({ groupId, topics, groups }, context) => {
-  const requested = context.version >= 8 ? groups : [{ groupId, topics }];
-  const found = await Promise.all(
-    requested.map(async (each) => ({
+  const requested = await distinct(
+    context,
+    context.version >= 8 ? groups : [{ groupId, topics }],
+    (each, index) => (each.topics === undefined ? `/${each.groupId}` : String(index)),
+  );
+  const found = await mapInSlices(
+    context,
+    requested,
+    async (each) => ({
       groupId: each.groupId,
       ...(await offsetsOf(each.groupId, each.topics, context)),
-    })),
+    }),
+    { inFlightMax: GROUPS_IN_FLIGHT_MAX },
   );
   return {
     topics: found[0]?.topics ?? [],
@@ -71,34 +87,42 @@ interface RequestedTopic {
 async function offsetsOf(
   group: string,
   topics: readonly RequestedTopic[] | undefined,
-  { service, caller }: RequestContext,
+  context: RequestContext,
 ) {
-  const partitions = topics?.flatMap(({ name: topic, partitionIndexes }) =>
-    partitionIndexes.map((partition): PartitionRef => ({ topic, partition })),
-  );
+  const read = (partitions?: readonly PartitionRef[]) =>
+    context.service.committedOffsets(context.caller, { group, partitions }, CALL);
   try {
-    const committed = await service.committedOffsets(caller, { group, partitions }, CALL);
+    const wanted =
+      topics && (await partitionsByTopic(context, topics, (each) => [each.name, each.partitionIndexes]));
+    const refs: PartitionRef[] = [];
+    for (const [topic, partitions] of wanted ?? [])
+      for (const partition of partitions) refs.push({ topic, partition });
+    const committed = wanted === undefined ? await read() : (await mapChunks(context, refs, read)).flat();
+    const byTopic =
+      wanted ?? (await partitionsByTopic(context, committed, ({ topic, partition }) => [topic, [partition]]));
     const offsets = new Map(
       committed.map((each) => [`${each.topic}/${String(each.partition)}`, each.committed]),
     );
-    const byTopic = new Map<string, PartitionRef[]>();
-    for (const each of partitions ?? committed) {
-      const known = byTopic.get(each.topic);
-      if (known === undefined) byTopic.set(each.topic, [each]);
-      else known.push(each);
-    }
     return {
       errorCode: KAFKA_ERROR.NONE,
-      topics: [...byTopic].map(([name, of]) => ({
-        name,
-        partitions: of.map(({ partition }) => ({
-          partitionIndex: partition,
-          committedOffset: offsets.get(`${name}/${String(partition)}`)?.offset ?? NONE,
-          committedLeaderEpoch: NONE,
-          metadata: offsets.get(`${name}/${String(partition)}`)?.note ?? '',
-          errorCode: KAFKA_ERROR.NONE,
-        })),
-      })),
+      topics: await mapInSlices(
+        context,
+        [...byTopic].filter(([, partitions]) => partitions.size > 0),
+        async ([name, partitions]) => ({
+          name,
+          partitions: await mapInSlices(context, [...partitions], (partition) => {
+            const found = offsets.get(`${name}/${String(partition)}`);
+            return {
+              partitionIndex: partition,
+              committedOffset: found?.offset ?? NONE,
+              committedLeaderEpoch: NONE,
+              metadata: found?.note ?? '',
+              errorCode: KAFKA_ERROR.NONE,
+            };
+          }),
+        }),
+        { inFlightMax: 1 },
+      ),
     };
   } catch (error) {
     if (!(error instanceof BellwetherError)) throw error;

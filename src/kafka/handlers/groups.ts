@@ -5,6 +5,7 @@ import { isGroupRejection } from '../../groups/membership.js';
 import { codeOf, groupErrorCode, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { DELETE_GROUPS, DESCRIBE_GROUPS, LIST_GROUPS, OFFSET_DELETE } from '../protocol/group-apis.js';
 import { serve } from './handler.js';
+import { distinct, flattenPartitions, mapChunks, mapInSlices } from './slices.js';
 import { catchGroupError } from './group-members.js';
 
 const CALL = { timeoutMs: LIMITS.defaultTimeoutMs };
@@ -15,16 +16,21 @@ const GROUP_TYPE = 'classic';
  * Handles ListGroups. Each broker lists only the groups that it coordinates, so a client that queries all brokers
  * sees each group once.
  */
-export const listGroups = serve(LIST_GROUPS, async ({ statesFilter, typesFilter }, { service, caller }) => {
-  const matches = (value: string, filter: readonly string[]): boolean =>
-    filter.length === 0 || filter.some((each) => each.toLowerCase() === value.toLowerCase());
+export const listGroups = serve(LIST_GROUPS, async ({ statesFilter, typesFilter }, context) => {
+  const { service, caller } = context;
+  const filterOf = async (names: readonly string[]) => {
+    const filter = new Set<string>();
+    await mapInSlices(context, names, (name) => void filter.add(name.toLowerCase()));
+    return filter;
+  };
+  const [states, types] = [await filterOf(statesFilter), await filterOf(typesFilter)];
+  const matches = (value: string, filter: ReadonlySet<string>): boolean =>
+    filter.size === 0 || filter.has(value.toLowerCase());
   const groups = await service.coordinatedGroups(caller, {}, CALL);
   return {
     errorCode: KAFKA_ERROR.NONE,
     groups: groups
-      .filter(
-        ({ description: { state } }) => matches(state, statesFilter) && matches(GROUP_TYPE, typesFilter),
-      )
+      .filter(({ description: { state } }) => matches(state, states) && matches(GROUP_TYPE, types))
       .map(({ group: groupId, description: { state: groupState, protocolType } }) => ({
         groupId,
         protocolType,
@@ -34,53 +40,54 @@ export const listGroups = serve(LIST_GROUPS, async ({ statesFilter, typesFilter 
   };
 });
 
-export const describeGroups = serve(DESCRIBE_GROUPS, async ({ groups }, { service, caller }) => ({
-  groups: await Promise.all(
-    groups.map(async (groupId) => {
-      const found = await catchGroupError(service.describeGroup(caller, { group: groupId }, CALL));
-      const description = found === undefined || isGroupRejection(found) ? undefined : found;
-      return {
-        errorCode: found !== undefined && isGroupRejection(found) ? groupErrorCode(found) : KAFKA_ERROR.NONE,
-        groupId,
-        groupState: description?.state ?? 'Dead',
-        protocolType: description?.protocolType ?? '',
-        protocolData: description?.protocol ?? '',
-        members: (description?.members ?? []).map((member) => ({
-          memberId: member.memberId,
-          groupInstanceId: member.instanceId,
-          clientId: member.clientId,
-          clientHost: `/${member.clientAddress.replace(/:\d+$/, '')}`,
-          memberMetadata: member.metadata,
-          memberAssignment: member.assignment,
-        })),
-        authorizedOperations: AUTHORIZED_OPERATIONS_OMITTED,
-      };
-    }),
-  ),
+export const describeGroups = serve(DESCRIBE_GROUPS, async ({ groups }, context) => ({
+  groups: await mapInSlices(context, await distinct(context, groups, (id) => id), async (groupId) => {
+    const found = await catchGroupError(
+      context.service.describeGroup(context.caller, { group: groupId }, CALL),
+    );
+    const description = found === undefined || isGroupRejection(found) ? undefined : found;
+    return {
+      errorCode: found !== undefined && isGroupRejection(found) ? groupErrorCode(found) : KAFKA_ERROR.NONE,
+      groupId,
+      groupState: description?.state ?? 'Dead',
+      protocolType: description?.protocolType ?? '',
+      protocolData: description?.protocol ?? '',
+      members: (description?.members ?? []).map((member) => ({
+        memberId: member.memberId,
+        groupInstanceId: member.instanceId,
+        clientId: member.clientId,
+        clientHost: `/${member.clientAddress.replace(/:\d+$/, '')}`,
+        memberMetadata: member.metadata,
+        memberAssignment: member.assignment,
+      })),
+      authorizedOperations: AUTHORIZED_OPERATIONS_OMITTED,
+    };
+  }),
 }));
 
-export const deleteGroups = serve(DELETE_GROUPS, async ({ groupsNames }, { service, caller }) => ({
-  results: await Promise.all(
-    groupsNames.map(async (groupId) => {
-      try {
-        const deleted = await service.deleteGroup(caller, { group: groupId }, CALL);
-        if (typeof deleted === 'object') return { groupId, errorCode: groupErrorCode(deleted) };
-        return { groupId, errorCode: deleted ? KAFKA_ERROR.NONE : KAFKA_ERROR.GROUP_ID_NOT_FOUND };
-      } catch (error) {
-        if (error instanceof BellwetherError) return { groupId, errorCode: codeOf(error, 'deleteGroups') };
-        throw error;
-      }
-    }),
-  ),
+export const deleteGroups = serve(DELETE_GROUPS, async ({ groupsNames }, context) => ({
+  results: await mapInSlices(context, groupsNames, async (groupId) => {
+    try {
+      const deleted = await context.service.deleteGroup(context.caller, { group: groupId }, CALL);
+      if (typeof deleted === 'object') return { groupId, errorCode: groupErrorCode(deleted) };
+      return { groupId, errorCode: deleted ? KAFKA_ERROR.NONE : KAFKA_ERROR.GROUP_ID_NOT_FOUND };
+    } catch (error) {
+      if (error instanceof BellwetherError) return { groupId, errorCode: codeOf(error, 'deleteGroups') };
+      throw error;
+    }
+  }),
 }));
 
 /**
  * Handles OffsetDelete, which deletes a group's committed offsets for the given partitions. The group must be
  * empty.
  */
-export const offsetDelete = serve(OFFSET_DELETE, async ({ groupId: group, topics }, { service, caller }) => {
-  const partitions = topics.flatMap(({ name: topic, partitions: of }) =>
-    of.map(({ partitionIndex: partition }) => ({ topic, partition })),
+export const offsetDelete = serve(OFFSET_DELETE, async ({ groupId: group, topics }, context) => {
+  const { service, caller } = context;
+  const partitions = await flattenPartitions(
+    context,
+    topics,
+    ({ name: topic }, { partitionIndex: partition }) => ({ topic, partition }),
   );
   const errorCode = await (async (): Promise<number> => {
     try {
@@ -88,7 +95,10 @@ export const offsetDelete = serve(OFFSET_DELETE, async ({ groupId: group, topics
       if (found === undefined) return KAFKA_ERROR.GROUP_ID_NOT_FOUND;
       if (isGroupRejection(found)) return groupErrorCode(found);
       if (found.members.length > 0) return KAFKA_ERROR.NON_EMPTY_GROUP;
-      if (partitions.length > 0) await service.deleteOffsets(caller, { group, partitions }, CALL);
+      if (partitions.length > 0)
+        await mapChunks(context, partitions, (chunk) =>
+          service.deleteOffsets(caller, { group, partitions: chunk }, CALL),
+        );
       return KAFKA_ERROR.NONE;
     } catch (error) {
       if (error instanceof BellwetherError) return codeOf(error, 'offsetDelete');
@@ -98,7 +108,7 @@ export const offsetDelete = serve(OFFSET_DELETE, async ({ groupId: group, topics
   const isDone = errorCode === KAFKA_ERROR.NONE;
   return {
     errorCode,
-    topics: (isDone ? topics : []).map(({ name, partitions: of }) => ({
+    topics: await mapInSlices(context, isDone ? topics : [], ({ name, partitions: of }) => ({
       name,
       partitions: of.map(({ partitionIndex }) => ({ partitionIndex, errorCode: KAFKA_ERROR.NONE })),
     })),

@@ -1,5 +1,6 @@
 /** Types shared by all Kafka request handlers. */
 
+import type { TaskScheduler } from '../../base/task-scheduler.js';
 import type { Login } from '../../service/auth/login.js';
 import type { Caller } from '../../service/call/operation.js';
 import type { Service } from '../../service/service.js';
@@ -32,11 +33,14 @@ export interface ClientConnection {
   leaderWaitFromMs: number;
   /** Closes the connection after all pending responses have been sent. */
   end(): void;
+  /** Keeps the connection's later requests from starting until the returned function is called. */
+  holdRequests(): () => void;
   onClosed(listener: () => void): void;
 }
 
 export interface RequestContext extends Pick<ClientConnection, 'service' | 'caller'> {
   readonly connection: ClientConnection;
+  readonly tasks: TaskScheduler;
   readonly version: number;
   /** The `client.id` from the request header. */
   readonly clientId: string;

@@ -3,6 +3,7 @@ import type { OffsetPosition } from '../../service/records/records.js';
 import { LIST_OFFSETS } from '../protocol/apis.js';
 import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { type RequestContext, serve } from './handler.js';
+import { mapPartitions } from './slices.js';
 
 /**
  * Timeout for the linearizable read (ReadIndex), in which a quorum confirms that this broker is still the leader.
@@ -21,17 +22,10 @@ const POSITIONS: Readonly<Record<number, OffsetPosition>> = {
  * largest timestamp, or the first offset at or after a given timestamp.
  */
 export const listOffsets = serve(LIST_OFFSETS, async ({ topics }, context) => ({
-  topics: await Promise.all(
-    topics.map(async ({ name, partitions }) => ({
-      name,
-      partitions: await Promise.all(
-        partitions.map(async ({ partitionIndex, timestamp }) => ({
-          partitionIndex,
-          ...(await lookUpOffset(context, name, partitionIndex, timestamp)),
-        })),
-      ),
-    })),
-  ),
+  topics: await mapPartitions(context, topics, async ({ name }, { partitionIndex, timestamp }) => ({
+    partitionIndex,
+    ...(await lookUpOffset(context, name, partitionIndex, timestamp)),
+  })),
 }));
 
 async function lookUpOffset(

@@ -5,6 +5,7 @@ import { METADATA, AUTHORIZED_OPERATIONS_OMITTED } from '../protocol/apis.js';
 import { type Endpoint, endpointsOf, NO_BROKER } from './endpoints.js';
 import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { type RequestContext, serve } from './handler.js';
+import { distinct, mapInSlices } from './slices.js';
 
 /** Maximum time to wait for a topic to be auto-created. */
 const AUTO_CREATE_TIMEOUT_MS = 5_000;
@@ -31,7 +32,10 @@ interface RequestedTopic {
  */
 export const metadata = serve(METADATA, async (request, context) => {
   const { service, caller, version } = context;
-  const requested = request.topics?.map(({ name = '', topicId }) => ({ topic: name, topicId }));
+  const unique =
+    request.topics &&
+    (await distinct(context, request.topics, ({ name = '', topicId }) => name || `/${topicId}`));
+  const requested = unique?.map(({ name = '', topicId }) => ({ topic: name, topicId }));
   // In version 0, an empty topic list means all topics.
   const isAll = requested === undefined || (version === 0 && requested.length === 0);
   const call = { timeoutMs: AUTO_CREATE_TIMEOUT_MS, signal: context.signal };
@@ -46,11 +50,13 @@ export const metadata = serve(METADATA, async (request, context) => {
   if (waitedMs >= LEADER_WAIT_MS) connection.leaderWaitFromMs = performance.now() + LEADER_WAIT_BACKOFF_MS;
   const mayCreate = version < 4 || request.allowAutoTopicCreation;
   const topics: (TopicDescription | BellwetherError)[] = [...found];
-  const missing = [...topics.entries()].filter(([, each]) => mayCreate && isMissing(each));
-  const creations = missing.slice(0, AUTO_CREATE_TOPICS_MAX).map(async ([at, each]) => {
+  const missing = new Map<number, TopicDescription | BellwetherError>();
+  topics.forEach((each, at) => {
+    if (mayCreate && missing.size < AUTO_CREATE_TOPICS_MAX && isMissing(each)) missing.set(at, each);
+  });
+  await mapInSlices(context, [...missing], async ([at, each]) => {
     topics[at] = await autoCreateTopic(each, requested?.[at], context);
   });
-  await Promise.all(creations);
   const { clusterId, brokers, controller } = await service.describeMembers(caller, {}, call);
   const endpoints = endpointsOf(brokers);
   const numbers = new Map(brokers.map(({ id, number }) => [id, number]));
@@ -60,7 +66,7 @@ export const metadata = serve(METADATA, async (request, context) => {
     brokers: [...endpoints.values()],
     clusterId,
     controllerId: anyBroker?.nodeId ?? NO_BROKER,
-    topics: topics.map((each, i) =>
+    topics: await mapInSlices(context, topics, (each, i) =>
       each instanceof BellwetherError
         ? toTopicError(each, requested?.[i])
         : toTopicMetadata(each, endpoints, (id) => numbers.get(id) ?? NO_BROKER),

@@ -11,6 +11,7 @@ import {
 import { brokerNames } from './endpoints.js';
 import { codeOf, KAFKA_ERROR, type KafkaOperation } from '../protocol/error-codes.js';
 import { type RequestContext, serve } from './handler.js';
+import { mapInSlices, mapPartitions, partitionsByTopic } from './slices.js';
 
 function callOptions(timeoutMs: number) {
   return { timeoutMs: Math.min(Math.max(timeoutMs, 1), LIMITS.timeoutMsMax) };
@@ -38,38 +39,39 @@ export const createPartitions = serve(CREATE_PARTITIONS, async (request, context
   const nameOf = await brokerNames(context);
   const call = callOptions(request.timeoutMs);
   return {
-    results: await Promise.all(
-      request.topics.map(async ({ name: topic, count: partitions, assignments: chosen }) => {
+    results: await mapInSlices(
+      context,
+      request.topics,
+      async ({ name: topic, count: partitions, assignments: chosen }) => {
         const assignments = chosen?.map(({ brokerIds }) => brokerIds.map(nameOf));
         const wanted = { topic, partitions, assignments, isDryRun: request.validateOnly };
         const outcome = await outcomeOf('partitions', () => service.addPartitions(caller, wanted, call));
         return { name: topic, ...outcome };
-      }),
+      },
+      { isExpensive: true },
     ),
   };
 });
 
 const ALL_RECORDS = -1;
 
-export const deleteRecords = serve(DELETE_RECORDS, async ({ topics, timeoutMs }, { service, caller }) => ({
-  topics: await Promise.all(
-    topics.map(async ({ name: topic, partitions }) => ({
-      name: topic,
-      partitions: await Promise.all(
-        partitions.map(async ({ partitionIndex: partition, offset }) => {
-          let lowWatermark = -1;
-          const { errorCode } = await outcomeOf('partitions', async () => {
-            const before = offset === ALL_RECORDS ? undefined : offset;
-            lowWatermark = await service.deleteRecords(
-              caller,
-              { topic, partition, before },
-              callOptions(timeoutMs),
-            );
-          });
-          return { partitionIndex: partition, lowWatermark, errorCode };
-        }),
-      ),
-    })),
+export const deleteRecords = serve(DELETE_RECORDS, async ({ topics, timeoutMs }, context) => ({
+  topics: await mapPartitions(
+    context,
+    topics,
+    async ({ name: topic }, { partitionIndex: partition, offset }) => {
+      const { service, caller } = context;
+      let lowWatermark = -1;
+      const { errorCode } = await outcomeOf('partitions', async () => {
+        const before = offset === ALL_RECORDS ? undefined : offset;
+        lowWatermark = await service.deleteRecords(
+          caller,
+          { topic, partition, before },
+          callOptions(timeoutMs),
+        );
+      });
+      return { partitionIndex: partition, lowWatermark, errorCode };
+    },
   ),
 }));
 
@@ -87,21 +89,17 @@ export const alterPartitionReassignments = serve(
     const call = callOptions(timeoutMs);
     return {
       errorCode: KAFKA_ERROR.NONE,
-      responses: await Promise.all(
-        topics.map(async ({ name: topic, partitions }) => ({
-          name: topic,
-          partitions: await Promise.all(
-            partitions.map(async ({ partitionIndex: partition, replicas }) => ({
-              partitionIndex: partition,
-              ...(await outcomeOf('partitions', () => {
-                if (replicas === undefined)
-                  return service.cancelReassignment(caller, { topic, partition }, call);
-                const brokers = replicas.map(nameOf);
-                return service.reassignPartition(caller, { topic, partition, replicas: brokers }, call);
-              })),
-            })),
-          ),
-        })),
+      responses: await mapPartitions(
+        context,
+        topics,
+        async ({ name: topic }, { partitionIndex: partition, replicas }) => ({
+          partitionIndex: partition,
+          ...(await outcomeOf('partitions', () => {
+            if (replicas === undefined) return service.cancelReassignment(caller, { topic, partition }, call);
+            const brokers = replicas.map(nameOf);
+            return service.reassignPartition(caller, { topic, partition, replicas: brokers }, call);
+          })),
+        }),
       ),
     };
   },
@@ -116,10 +114,11 @@ export const listPartitionReassignments = serve(
     const outcome = await outcomeOf('partitions', async () => {
       moving = await context.service.listReassignments(context.caller, {}, callOptions(timeoutMs));
     });
-    const isRequested = (topic: string, partition: number): boolean =>
-      wanted?.some(({ name, partitionIndexes }) => name === topic && partitionIndexes.includes(partition)) ??
-      true;
-    const found = moving.filter(({ topic, partition }) => isRequested(topic, partition));
+    const requested =
+      wanted && (await partitionsByTopic(context, wanted, (each) => [each.name, each.partitionIndexes]));
+    const found = moving.filter(
+      ({ topic, partition }) => requested === undefined || requested.get(topic)?.has(partition) === true,
+    );
     return {
       ...outcome,
       topics: [...new Set(found.map(({ topic }) => topic))].map((name) => ({
@@ -144,41 +143,46 @@ export const listPartitionReassignments = serve(
  * Handles ElectLeaders by transferring the leadership of each partition to its preferred leader (the first
  * replica). Automatic leader balancing performs the same transfers.
  */
-export const electLeaders = serve(
-  ELECT_LEADERS,
-  async ({ topicPartitions, timeoutMs }, { service, caller }) => {
-    const call = callOptions(timeoutMs);
-    const topics = topicPartitions?.map(({ topic }) => ({ topic }));
-    const known = await service.lookUpTopics(caller, { topics }, call);
-    return {
-      errorCode: KAFKA_ERROR.NONE,
-      replicaElectionResults: await Promise.all(
-        known.map(async (found, i) => {
-          const wanted = topicPartitions?.[i];
-          if (found instanceof BellwetherError) {
-            const error = { errorCode: codeOf(found, 'partitions'), errorMessage: found.message };
-            const partitions = wanted?.partitions ?? [];
-            const partitionResult = partitions.map((partitionId) => ({ partitionId, ...error }));
-            return { topic: wanted?.topic ?? '', partitionResult };
-          }
-          const { topic, partitions } = found;
-          const asked = partitions.filter(({ partition }) => wanted?.partitions.includes(partition) ?? true);
-          return {
-            topic,
-            partitionResult: await Promise.all(
-              asked.map(async ({ partition, leader, replicas: [target] }) => {
-                if (leader === target)
-                  return { partitionId: partition, errorCode: KAFKA_ERROR.ELECTION_NOT_NEEDED };
-                const move = { topic, partition, target };
-                const outcome = await outcomeOf('partitions', () =>
-                  service.transferLeadership(caller, move, call),
-                );
-                return { partitionId: partition, ...outcome };
-              }),
-            ),
-          };
-        }),
-      ),
-    };
-  },
-);
+export const electLeaders = serve(ELECT_LEADERS, async ({ topicPartitions, timeoutMs }, context) => {
+  const { service, caller } = context;
+  const call = callOptions(timeoutMs);
+  const requested =
+    topicPartitions &&
+    (await partitionsByTopic(context, topicPartitions, (each) => [each.topic, each.partitions]));
+  const topics = requested && [...requested.keys()].map((topic) => ({ topic }));
+  const known = await service.lookUpTopics(caller, { topics }, call);
+  return {
+    errorCode: KAFKA_ERROR.NONE,
+    replicaElectionResults: await mapInSlices(context, known, async (found, i) => {
+      if (found instanceof BellwetherError) {
+        const topic = topics?.[i]?.topic ?? '';
+        const errorCode = codeOf(found, 'partitions');
+        const partitions = [...(requested?.get(topic) ?? [])];
+        const partitionResult = partitions.map((partitionId) => ({
+          partitionId,
+          errorCode,
+          errorMessage: found.message,
+        }));
+        return { topic, partitionResult };
+      }
+      const { topic, partitions } = found;
+      const asked = partitions.filter(({ partition }) => requested?.get(topic)?.has(partition) ?? true);
+      return {
+        topic,
+        partitionResult: await mapInSlices(
+          context,
+          asked,
+          async ({ partition, leader, replicas: [target] }) => {
+            if (leader === target)
+              return { partitionId: partition, errorCode: KAFKA_ERROR.ELECTION_NOT_NEEDED };
+            const move = { topic, partition, target };
+            const outcome = await outcomeOf('partitions', () =>
+              service.transferLeadership(caller, move, call),
+            );
+            return { partitionId: partition, ...outcome };
+          },
+        ),
+      };
+    }),
+  };
+});

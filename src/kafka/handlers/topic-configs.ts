@@ -4,6 +4,9 @@ import { choiceOf, TOPIC_CHOICES, type TopicConfigName } from '../../cluster/top
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { Setting, Settings } from '../../service/topics/settings.js';
 
+/** Maximum number of configs for one topic in a request. Kafka has about 40 topic configs. */
+const CONFIGS_MAX = 200;
+
 /** Kafka's ConfigSource, which identifies the origin of a config value. */
 const SOURCE = { TOPIC: 1, DEFAULT: 5 } as const;
 /** Kafka's ConfigType. */
@@ -83,6 +86,7 @@ export interface KafkaConfig {
  * @throws BellwetherError INVALID_REQUEST if a value is invalid
  */
 export function settingsOf(settings: readonly KafkaConfig[]): Settings {
+  checkConfigCount(settings);
   return Object.fromEntries(
     settings.flatMap(({ name, value }) => {
       const fixed = IGNORED_CONFIGS[name];
@@ -96,6 +100,12 @@ export function settingsOf(settings: readonly KafkaConfig[]): Settings {
       return [setting];
     }),
   );
+}
+
+/** @throws BellwetherError INVALID_REQUEST if a request lists too many configs for one topic. */
+export function checkConfigCount({ length }: readonly KafkaConfig[]): void {
+  if (length > CONFIGS_MAX)
+    throw invalid('count', `a topic accepts at most ${String(CONFIGS_MAX)} configs per request`);
 }
 
 /** Returns the Bellwether names of the given Kafka configs, omitting configs that have no effect. */

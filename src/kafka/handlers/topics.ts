@@ -1,8 +1,11 @@
 import { LIMITS } from '../../broker/base/limits.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
+import { PARTITIONS_MAX } from '../../base/limits.js';
+import { checkCount } from '../../service/call/fields.js';
 import { brokerNames } from './endpoints.js';
 import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { type RequestContext, serve } from './handler.js';
+import { distinct, mapInSlices } from './slices.js';
 import type { ValueOf } from '../protocol/schema.js';
 import { settingsOf } from './topic-configs.js';
 import { CREATE_TOPICS, DELETE_TOPICS } from '../protocol/topic-apis.js';
@@ -17,8 +20,10 @@ function boundedMs(timeoutMs: number): number {
 }
 
 export const createTopics = serve(CREATE_TOPICS, async ({ topics, timeoutMs, validateOnly }, context) => ({
-  topics: await Promise.all(
-    topics.map(async (requested) => {
+  topics: await mapInSlices(
+    context,
+    topics,
+    async (requested) => {
       const { name } = requested;
       try {
         return { name, ...(await createOneTopic(requested, boundedMs(timeoutMs), validateOnly, context)) };
@@ -33,7 +38,8 @@ export const createTopics = serve(CREATE_TOPICS, async ({ topics, timeoutMs, val
           ...counts,
         };
       }
-    }),
+    },
+    { isExpensive: true },
   ),
 }));
 
@@ -68,6 +74,7 @@ async function createOneTopic(
  * consecutively from 0.
  */
 async function replicasOf(assignments: CreatableTopic['assignments'], context: RequestContext) {
+  checkCount('partitions', assignments, 1, PARTITIONS_MAX);
   const names = await brokerNames(context);
   const sorted = [...assignments].sort((a, b) => a.partitionIndex - b.partitionIndex);
   if (sorted.some(({ partitionIndex }, nth) => partitionIndex !== nth)) {
@@ -79,22 +86,21 @@ async function replicasOf(assignments: CreatableTopic['assignments'], context: R
 }
 
 export const deleteTopics = serve(DELETE_TOPICS, async ({ topics, topicNames, timeoutMs }, context) => {
-  const requested = [
+  const named = [
     ...topicNames.map((topic) => ({ topic, topicId: '' })),
     ...topics.map(({ name: topic = '', topicId }) => ({ topic, topicId })),
   ];
+  const requested = await distinct(context, named, ({ topic, topicId }) => topic || `/${topicId}`);
   const found = await context.service.lookUpTopics(context.caller, { topics: requested }, { timeoutMs });
   return {
-    responses: await Promise.all(
-      found.map(async (each, i) => {
-        const { topic = '', topicId = '' } = each instanceof BellwetherError ? { ...requested[i] } : each;
-        const name = topic === '' ? undefined : topic;
-        const error =
-          each instanceof BellwetherError ? each : await deleteOneTopic(topic, boundedMs(timeoutMs), context);
-        const errorCode = error === undefined ? KAFKA_ERROR.NONE : codeOf(error, 'deleteTopics');
-        return { name, topicId, errorCode, errorMessage: error?.message };
-      }),
-    ),
+    responses: await mapInSlices(context, found, async (each, i) => {
+      const { topic = '', topicId = '' } = each instanceof BellwetherError ? { ...requested[i] } : each;
+      const name = topic === '' ? undefined : topic;
+      const error =
+        each instanceof BellwetherError ? each : await deleteOneTopic(topic, boundedMs(timeoutMs), context);
+      const errorCode = error === undefined ? KAFKA_ERROR.NONE : codeOf(error, 'deleteTopics');
+      return { name, topicId, errorCode, errorMessage: error?.message };
+    }),
   };
 });
 

@@ -73,7 +73,10 @@ export class FrameReader {
     const wanted = this.#partBytes < SIZE_BYTES ? SIZE_BYTES : frameBytes(this.#part, 0);
     const filled = Math.min(wanted, this.#partBytes + chunk.length - at);
     if (filled > this.#part.length) {
-      const grown = Buffer.allocUnsafe(Math.min(wanted, GROWTH_FACTOR * filled));
+      // Grow in steps that end at the frame size, so that no step copies more than a fraction of the frame.
+      let size = wanted;
+      while (size > GROWTH_FACTOR * filled) size = Math.ceil(size / GROWTH_FACTOR);
+      const grown = Buffer.allocUnsafe(size);
       this.#part.copy(grown, 0, 0, this.#partBytes);
       this.#part = grown;
     }

@@ -4,7 +4,7 @@
  *
  * Only this module implements length encodings and tagged fields. The codec for a version is built on first use.
  */
-import { MalformedMessageError, type WireReader, WireWriter } from './wire.js';
+import { MalformedMessageError, runSteps, type Steps, type WireReader, WireWriter } from './wire.js';
 
 /** A message version, and whether that version uses the flexible encoding. */
 export interface MessageFormat {
@@ -15,7 +15,25 @@ export interface MessageFormat {
 export interface Codec<T> {
   read(reader: WireReader): T;
   write(writer: WireWriter, value: T): void;
+  /** The same operations in steps. Present only for values that can contain an array, and so can be large. */
+  readonly steps?: SteppedCodec<T>;
 }
+
+export interface SteppedCodec<T> {
+  read(reader: WireReader): Steps<T>;
+  write(writer: WireWriter, value: T): Steps<void>;
+}
+
+function fromSteps<T>(steps: SteppedCodec<T>): Codec<T> {
+  return {
+    read: (reader) => runSteps(steps.read(reader)),
+    write: (writer, value) => runSteps(steps.write(writer, value)),
+    steps,
+  };
+}
+
+/** Maximum size of a string, in bytes. Kafka applies the same limit to flexible versions. */
+const STRING_BYTES_MAX = 32_767;
 
 export interface Field<T> {
   /** Value to use when the message version does not include the field. */
@@ -120,7 +138,9 @@ function payload<T>(
     return {
       read(reader) {
         const length = size.read(reader);
-        return length === undefined ? undefined : fromBytes(reader.take(length));
+        if (length === undefined) return undefined;
+        if (isText && length > STRING_BYTES_MAX) throw new MalformedMessageError('string is too long');
+        return fromBytes(reader.take(length));
       },
       write(writer, value) {
         if (value === undefined) {
@@ -141,15 +161,25 @@ function required<T>(
 ): (format: MessageFormat) => Codec<T> {
   return (format) => {
     const nullable = codec(format);
-    return {
-      read(reader) {
-        const value = nullable.read(reader);
-        if (value === undefined) throw new MalformedMessageError('non-nullable field is null');
-        return value;
+    const { steps } = nullable;
+    if (steps === undefined) {
+      return {
+        read: (reader) => nonNull(nullable.read(reader)),
+        write: (writer, value) => nullable.write(writer, value),
+      };
+    }
+    return fromSteps({
+      *read(reader) {
+        return nonNull(yield* steps.read(reader));
       },
-      write: (writer, value) => nullable.write(writer, value),
-    };
+      write: (writer, value) => steps.write(writer, value),
+    });
   };
+}
+
+function nonNull<T>(value: T | undefined): T {
+  if (value === undefined) throw new MalformedMessageError('non-nullable field is null');
+  return value;
 }
 
 const text = (options: FieldOptions) =>
@@ -211,18 +241,28 @@ function elements<E extends Element>(element: E, { nullSince = 0 }: FieldOptions
     const codec = (isField(element) ? element.codec(format) : struct(element, format)) as Codec<
       ElementValue<E>
     >;
-    return {
-      read(reader) {
+    const { steps } = codec;
+    return fromSteps<readonly ElementValue<E>[] | undefined>({
+      *read(reader) {
         const count = size.read(reader);
         if (count === undefined) return undefined;
         reader.reserveElements(count);
-        return Array.from({ length: count }, () => codec.read(reader));
+        const values: ElementValue<E>[] = [];
+        while (values.length < count) {
+          values.push(steps === undefined ? codec.read(reader) : yield* steps.read(reader));
+          if (reader.endsStep()) yield;
+        }
+        return values;
       },
-      write(writer, values) {
+      *write(writer, values) {
         size.write(writer, values?.length ?? (format.version >= nullSince ? undefined : 0));
-        for (const value of values ?? []) codec.write(writer, value);
+        for (const value of values ?? []) {
+          if (steps === undefined) codec.write(writer, value);
+          else yield* steps.write(writer, value);
+          if (writer.endsStep()) yield;
+        }
       },
-    };
+    });
   };
 }
 
@@ -271,36 +311,70 @@ export function struct<S extends Shape>(shape: S, format: MessageFormat): Codec<
     each.tag === undefined ? [] : [{ name, tag: each.tag, codec: each.codec(format) }],
   );
   const defaultValue = Object.fromEntries(all.map(([name, each]) => [name, each.defaultValue]));
-  return {
-    read(reader) {
-      const value: Record<string, unknown> = { ...defaultValue };
-      for (const { name, codec } of plain) value[name] = codec.read(reader);
-      if (!format.isFlexible) return value as ValueOf<S>;
-      const tagCount = reader.uvarint();
-      reader.reserveElements(tagCount);
-      for (let i = 0; i < tagCount; i++) {
-        const tag = reader.uvarint();
-        const content = reader.slice(reader.uvarint());
-        const known = optional.find((each) => each.tag === tag);
-        if (known !== undefined) value[known.name] = known.codec.read(content);
-      }
+  const tags = format.isFlexible ? optional : undefined;
+  if (plain.every(({ codec }) => codec.steps === undefined)) {
+    return {
+      read(reader) {
+        const value: Values = { ...defaultValue };
+        for (const { name, codec } of plain) value[name] = codec.read(reader);
+        if (tags !== undefined) readTags(reader, tags, value);
+        return value as ValueOf<S>;
+      },
+      write(writer, value) {
+        for (const { name, codec } of plain) codec.write(writer, (value as Values)[name]);
+        if (tags !== undefined) writeTags(writer, tags, value);
+      },
+    };
+  }
+  return fromSteps<ValueOf<S>>({
+    *read(reader) {
+      const value: Values = { ...defaultValue };
+      for (const { name, codec } of plain)
+        value[name] = codec.steps === undefined ? codec.read(reader) : yield* codec.steps.read(reader);
+      if (tags !== undefined) readTags(reader, tags, value);
       return value as ValueOf<S>;
     },
-    write(writer, value) {
-      const values = value as Readonly<Record<string, unknown>>;
-      for (const { name, codec } of plain) codec.write(writer, values[name]);
-      if (!format.isFlexible) return;
-      const given = optional.filter(({ name }) => values[name] !== undefined);
-      writer.uvarint(given.length);
-      for (const { name, tag, codec } of given) {
-        const content = new WireWriter();
-        codec.write(content, values[name]);
-        writer.uvarint(tag);
-        writer.uvarint(content.size);
-        for (const piece of content.finish()) writer.bytes(piece);
+    *write(writer, value) {
+      for (const { name, codec } of plain) {
+        if (codec.steps === undefined) codec.write(writer, (value as Values)[name]);
+        else yield* codec.steps.write(writer, (value as Values)[name]);
       }
+      if (tags !== undefined) writeTags(writer, tags, value);
     },
-  };
+  });
+}
+
+type Values = Record<string, unknown>;
+
+interface TaggedField {
+  readonly name: string;
+  readonly tag: number;
+  readonly codec: Codec<unknown>;
+}
+
+/** Reads a struct's tagged fields into `values`, and skips unknown tags. */
+export function readTags(reader: WireReader, fields: readonly TaggedField[], values: Values): void {
+  const count = reader.uvarint();
+  reader.reserveElements(count);
+  for (let i = 0; i < count; i++) {
+    const tag = reader.uvarint();
+    const size = reader.uvarint();
+    const known = fields.find((each) => each.tag === tag);
+    if (known === undefined) reader.skip(size);
+    else values[known.name] = known.codec.read(reader.slice(size));
+  }
+}
+
+function writeTags(writer: WireWriter, fields: readonly TaggedField[], values: Readonly<Values>): void {
+  const given = fields.filter(({ name }) => values[name] !== undefined);
+  writer.uvarint(given.length);
+  for (const { name, tag, codec } of given) {
+    const content = new WireWriter();
+    codec.write(content, values[name]);
+    writer.uvarint(tag);
+    writer.uvarint(content.size);
+    for (const piece of content.finish()) writer.bytes(piece);
+  }
 }
 
 /** A Kafka API definition: its API key, advertised version range, and request and response schemas. */

@@ -10,16 +10,41 @@ const NO_BYTES = Buffer.alloc(0);
 
 /**
  * Maximum total number of array elements and tagged fields in one message. Without this limit, a large message
- * could contain millions of elements, and decoding them would block the event loop for seconds.
+ * could contain millions of elements, which would take gigabytes of memory when decoded.
  */
 export const ELEMENTS_MAX = 100_000;
+
+/** Number of array elements that are decoded or encoded in one step. */
+const STEP_ELEMENTS = 512;
+
+/** A computation that yields between steps, so that the caller can let other work run. */
+export type Steps<T> = Generator<void, T, void>;
+
+/** Runs all steps without pausing. */
+export function runSteps<T>(steps: Steps<T>): T {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}
+
+/** Counts the array elements of a message to divide its decoding or encoding into steps. */
+class StepCounter {
+  #elements = 0;
+
+  /** Counts one element, and returns whether it is the last of a step. */
+  endsStep(): boolean {
+    this.#elements += 1;
+    return this.#elements % STEP_ELEMENTS === 0;
+  }
+}
 
 /**
  * Reads a message sequentially. Returned buffers are views of the message, not copies.
  *
  * @throws MalformedMessageError on a read past the end of the message
  */
-export class WireReader {
+export class WireReader extends StepCounter {
   readonly #bytes: Buffer;
   /**
    * Number of elements that the message may still contain (see `ELEMENTS_MAX`). Shared with the readers that
@@ -29,6 +54,7 @@ export class WireReader {
   #at = 0;
 
   constructor(bytes: Buffer, elements = { left: ELEMENTS_MAX }) {
+    super();
     this.#bytes = bytes;
     this.#elements = elements;
   }
@@ -73,6 +99,15 @@ export class WireReader {
     return this.#bytes.subarray(at, at + size);
   }
 
+  skip(size: number): void {
+    this.#take(size);
+  }
+
+  /** Lowers the number of elements that the rest of the message may contain. */
+  limitElements(count: number): void {
+    this.#elements.left = Math.min(this.#elements.left, count);
+  }
+
   /** Consumes the next `size` bytes and returns a new reader for only those bytes. */
   slice(size: number): WireReader {
     return new WireReader(this.take(size), this.#elements);
@@ -101,10 +136,12 @@ export class WireReader {
  * adds overhead to the write system call.
  */
 const ZERO_COPY_BYTES_MIN = 1024;
-const BUFFER_BYTES = 1024;
+/** Size range of the writer's buffers. They grow with the message, so that a large message has few pieces. */
+const BUFFER_BYTES_MIN = 1024;
+const BUFFER_BYTES_MAX = 65_536;
 
 /** Writes a message as a list of buffers, without copying large payloads. */
-export class WireWriter {
+export class WireWriter extends StepCounter {
   readonly #pieces: Uint8Array[] = [];
   #buffer: Buffer = NO_BYTES;
   /** Start and end positions of the chunk currently being written in `#buffer`. */
@@ -171,7 +208,9 @@ export class WireWriter {
   #reserve(size: number): number {
     if (this.#end + size > this.#buffer.length) {
       this.#seal();
-      this.#buffer = Buffer.allocUnsafe(Math.max(BUFFER_BYTES, size));
+      this.#buffer = Buffer.allocUnsafe(
+        Math.max(BUFFER_BYTES_MIN, size, Math.min(2 * this.#buffer.length, BUFFER_BYTES_MAX)),
+      );
       this.#start = 0;
       this.#end = 0;
     }

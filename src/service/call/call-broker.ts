@@ -16,4 +16,5 @@ export type CallBroker = Pick<
   | 'peerAddress'
   | 'peers'
   | 'replica'
+  | 'tasks'
 >;

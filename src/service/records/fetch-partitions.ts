@@ -22,6 +22,9 @@ import type { RecordsBroker } from './records-broker.js';
  */
 const FETCH_BUDGET_WAIT_MS = 5_000;
 
+/** Number of partitions that are read per scheduler turn. */
+const TURN_PARTITIONS = 128;
+
 /** A partition to fetch. If the topic is identified only by its ID, `topic` is empty. */
 export interface FetchedPartition extends PartitionRef {
   readonly offset: number;
@@ -75,7 +78,7 @@ export async function fetchPartitions(
   const { fetchBudget } = call.clientState.streams;
   const responseBytesMax = Math.min(bytesMax, access.throttle.bytesMax, fetchBudget.bytesPerFetchMax);
   const wantedBytes = Math.min(
-    bytesToRead(replicaAt, partitions),
+    await bytesToRead(broker, replicaAt, partitions),
     Math.max(responseBytesMax, BATCH_BYTES_MAX),
   );
   const isThrottled = access.throttle.delayMs('read') > 0;
@@ -84,7 +87,8 @@ export async function fetchPartitions(
     : await fetchBudget.acquire(wantedBytes, FETCH_BUDGET_WAIT_MS, signal);
   const outcomes: FetchOutcome[] = [];
   let readBytes = 0;
-  for (const partition of partitions) {
+  for (const [nth, partition] of partitions.entries()) {
+    if (nth % TURN_PARTITIONS === TURN_PARTITIONS - 1) await broker.tasks.turn('client', partitions);
     // If the client is over its quota or no memory could be reserved, return the partition offsets without records.
     const leftBytes = lease === undefined ? 0 : responseBytesMax - readBytes;
     const isFirst = lease !== undefined && readBytes === 0;
@@ -146,9 +150,14 @@ function canComplete(
  * Returns an upper bound on the number of bytes that the fetch can read. The bound includes a first batch that is
  * larger than the per-partition limit.
  */
-function bytesToRead(replicaAt: ReplicaAt, partitions: readonly FetchedPartition[]): number {
+async function bytesToRead(
+  { tasks }: RecordsBroker,
+  replicaAt: ReplicaAt,
+  partitions: readonly FetchedPartition[],
+): Promise<number> {
   let bytes = 0;
-  for (const partition of partitions) {
+  for (const [nth, partition] of partitions.entries()) {
+    if (nth % TURN_PARTITIONS === TURN_PARTITIONS - 1) await tasks.turn('client', partitions);
     try {
       const availableBytes = replicaAt(partition).log.bytesFrom(asOffset(partition.offset));
       bytes += Math.min(availableBytes, Math.max(partition.bytesMax, BATCH_BYTES_MAX));

@@ -8,6 +8,9 @@ import { TopicDescriber, type TopicDescription } from './topic-description.js';
 import { knownTopic, waitForLeaders, sortedTopics } from './topics.js';
 import type { TopicsBroker } from './topics-broker.js';
 
+/** Number of topics that are looked up per scheduler turn. */
+const TURN_TOPICS = 64;
+
 /** Identifies a topic by name or, if the name is empty, by topic ID. */
 export interface TopicRef {
   readonly topic: string;
@@ -42,6 +45,7 @@ export async function lookUpTopics(
   const describer = new TopicDescriber(broker, clientState, signal);
   const found: (TopicDescription | BellwetherError)[] = [];
   for (const each of wanted) {
+    if (found.length % TURN_TOPICS === TURN_TOPICS - 1) await broker.tasks.turn('client', found);
     try {
       const name = nameOf(broker, each, access);
       access.check('describe', name);
