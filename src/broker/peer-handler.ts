@@ -217,14 +217,14 @@ export class PeerHandler implements PeerEvents {
     // Reject the request during shutdown, so that the sender does not wait for an election.
     if (this.#broker.drain.hasBegun) throw shuttingDown(this.#broker.id);
     const { space } = this.#broker.disk;
-    const declined = space.isLow ? orders.filter(requiresDiskSpace) : [];
-    for (const { group, message } of orders.filter((order) => !declined.includes(order))) {
+    const accepted = space.isLow ? orders.filter((order) => !requiresDiskSpace(order)) : orders;
+    for (const { group, message } of accepted) {
       const host = this.#broker.raftGroup(group);
       if (host !== undefined) this.#broker.leadership.timeline.timeoutNowReceived(host, message);
       this.#broker.step(group, message);
     }
     // Throw DISK_FULL so that the sender aborts the declined transfers.
-    if (declined.length > 0) space.check(this.#broker.id);
+    if (accepted.length < orders.length) space.check(this.#broker.id);
   }
 
   transferRequested({ group, term, target, maxBlockMs }: TransferRequest): void {

@@ -42,21 +42,11 @@ export const LIMITS = {
   fetchBytesMax: 2_097_152,
   /** Default size limit of a fetch response. The first batch is returned even if it exceeds this limit. */
   fetchBytesDefault: 1_048_576,
-  /**
-   * Maximum total size of partially received client requests. Above this limit the oldest partial request is
-   * aborted.
-   */
-  partialRequestBytesMax: 134_217_728,
   /** Idle timeout for a partially received request. The request is aborted if no data arrives for this long. */
   partialRequestStallMsMax: 30_000,
   /**
-   * Maximum total size of responses that clients have not read. Above this limit the broker closes stalled streams
-   * (see `unreadStallMsMax`).
-   */
-  unreadBytesMax: 67_108_864,
-  /**
    * Stall timeout for response streams. A stream is stalled if its client reads nothing for this long. Stalled
-   * streams are closed when `unreadBytesMax` is exceeded.
+   * streams are closed when the `responses` memory budget is exceeded.
    */
   unreadStallMsMax: 10_000,
   /** Default for the maximum time that a leadership transfer may block writes. */
