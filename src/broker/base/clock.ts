@@ -22,6 +22,15 @@ export interface Clock {
   soon(callback: () => void): void;
 }
 
+/**
+ * Starts a countdown for a request that waits several times. The returned function gives the time that is left of
+ * `timeoutMs`, which is the timeout for the next wait.
+ */
+export function countdown(clock: Pick<Clock, 'monotonicMs'>, timeoutMs: number): () => number {
+  const deadlineMs = clock.monotonicMs() + timeoutMs;
+  return () => Math.max(0, deadlineMs - clock.monotonicMs());
+}
+
 /** The system clock. Its timers do not keep the process alive. */
 export const systemClock: Clock = {
   monotonicMs: () => performance.now(),

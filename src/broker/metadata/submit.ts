@@ -83,7 +83,7 @@ export async function appendCommand(
     } catch (error) {
       if (!(error instanceof BellwetherError) || !error.retryable) throw error;
       await new Promise<void>((resolve) => {
-        clock.schedule(LIMITS.registerRetryMs, resolve);
+        clock.schedule(Math.min(LIMITS.registerRetryMs, deadlineMs - clock.monotonicMs()), resolve);
       });
     }
   }

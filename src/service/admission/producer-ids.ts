@@ -39,14 +39,23 @@ export class ProducerIds {
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     while (this.#next === this.#end) {
       const leftMs = deadlineMs - clock.monotonicMs();
-      if (leftMs <= 0)
-        throw new BellwetherError('COMMIT_TIMEOUT', 'timed out while allocating a producer ID');
-      this.#refill ??= this.#allocateBlock(leftMs).finally(() => (this.#refill = undefined));
-      await this.#refill;
+      if (leftMs <= 0) throw allocationTimeout();
+      if (this.#refill === undefined) {
+        this.#refill = this.#allocateBlock(leftMs).finally(() => (this.#refill = undefined));
+        await this.#refill;
+      } else await this.#join(this.#refill, leftMs);
     }
     const producerId = this.#next;
     this.#next += 1;
     return { producerId, producerEpoch: 0 };
+  }
+
+  /** Waits for another caller's request, which may have a later deadline. */
+  #join(refill: Promise<void>, timeoutMs: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const cancel = this.#broker.clock.schedule(timeoutMs, () => reject(allocationTimeout()));
+      refill.finally(cancel).then(resolve, reject);
+    });
   }
 
   /**
@@ -64,4 +73,8 @@ export class ProducerIds {
     this.#next = firstProducerId;
     this.#end = firstProducerId + count;
   }
+}
+
+function allocationTimeout(): BellwetherError {
+  return new BellwetherError('COMMIT_TIMEOUT', 'timed out while allocating a producer ID');
 }

@@ -9,6 +9,7 @@ import { asOffset } from '../../records/offset.js';
 import { checkNoMembers } from '../../broker/partition/group-deletion.js';
 import { GROUPS_TOPIC, partitionOfGroup } from '../../groups/groups-topic.js';
 import type { RequestedCommit } from '../../broker/partition/offset-commits.js';
+import { countdown } from '../../broker/base/clock.js';
 import { noLeader } from '../../broker/base/errors.js';
 import { INT32_MAX } from '../../base/limits.js';
 import { checkCount, checkInt, checkName, checkOffset, checkPartitionRef, invalid } from '../call/fields.js';
@@ -100,11 +101,12 @@ export async function deleteOffsets(
       ? []
       : [{ assignment: coordinatorPartition, commit: { ...deletion, committedAtMs: 0 } }];
   const first = deletions.filter(isCoordinatorPartition);
+  const leftMs = countdown(broker.clock, timeoutMs);
   await commitAll(broker, first.length > 0 ? first : asked, timeoutMs);
   await commitAll(
     broker,
     deletions.filter((each) => !isCoordinatorPartition(each)),
-    timeoutMs,
+    leftMs(),
   );
 }
 
@@ -181,12 +183,13 @@ export async function fetchOffsets(
   const { group: consumerGroup, partitions } = request;
   checkGroupRequest(request);
   const assignments = partitions.map(({ topic, partition }) => broker.assignment(topic, partition));
+  const leftMs = countdown(broker.clock, timeoutMs);
   const leaders = await Promise.all(assignments.map((assignment) => leaderOf(broker, assignment, timeoutMs)));
   const found = new Map<PartitionAssignment, ConsumerGroupOffset | undefined>();
   await Promise.all(
     [...new Set(leaders)].map(async (leader) => {
       const led = assignments.filter((_, i) => leaders[i] === leader);
-      const offsets = await readFrom(broker, leader, consumerGroup, led, timeoutMs);
+      const offsets = await readFrom(broker, leader, consumerGroup, led, leftMs());
       led.forEach((assignment, i) => found.set(assignment, offsets[i]));
     }),
   );
@@ -201,9 +204,10 @@ export async function fetchAllOffsets(
   call: Pick<Call, 'timeoutMs'>,
 ): Promise<(ConsumerGroupOffset | undefined)[]> {
   const offsets: (ConsumerGroupOffset | undefined)[] = [];
+  const leftMs = countdown(broker.clock, call.timeoutMs);
   for (let from = 0; from < partitions.length; from += PARTITIONS_PER_REQUEST_MAX) {
     const page = partitions.slice(from, from + PARTITIONS_PER_REQUEST_MAX);
-    offsets.push(...(await fetchOffsets(broker, { group, partitions: page }, call)));
+    offsets.push(...(await fetchOffsets(broker, { group, partitions: page }, { timeoutMs: leftMs() })));
   }
   return offsets;
 }

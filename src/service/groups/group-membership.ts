@@ -4,6 +4,7 @@
  */
 
 import { asInternalError, noLeader } from '../../broker/base/errors.js';
+import { countdown } from '../../broker/base/clock.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { ClassicGroup } from '../../groups/classic-group.js';
 import { assignedPartitions } from '../../groups/consumer-protocol.js';
@@ -129,6 +130,7 @@ export async function commitAsMember(
   const refusal = known?.validateCommit(member);
   if (refusal !== undefined) return refusal;
   const { partition } = shard;
+  const leftMs = countdown(broker.clock, timeoutMs);
   if (isFromOutside && partition.log.committedOffset(group) === undefined) {
     // So that the group is known to have offsets.
     await partition.commitOffset(
@@ -142,8 +144,8 @@ export async function commitAsMember(
       try {
         access.check('read', each.topic);
         // Kafka's tools put a group back to where it would begin by itself so.
-        if (each.offset < 0) return await clearOffset(broker, group, each, timeoutMs);
-        const stored = isFromOutside ? await storedIn(broker, group, each, timeoutMs) : undefined;
+        if (each.offset < 0) return await clearOffset(broker, group, each, leftMs());
+        const stored = isFromOutside ? await storedIn(broker, group, each, leftMs()) : undefined;
         const generation = isFromOutside ? stored?.generation : member.generation;
         if (utf8Size(each.note ?? '') > OFFSET_METADATA_BYTES_MAX) {
           throw invalid('note', `must have at most ${String(OFFSET_METADATA_BYTES_MAX)} bytes`);
@@ -152,7 +154,7 @@ export async function commitAsMember(
         const mayHaveNote = broker.cluster.state.featureLevel >= 2 && each.topic !== GROUPS_TOPIC;
         const note = mayHaveNote && each.note !== '' ? each.note : undefined;
         const commit = { group, offset: asOffset(each.offset), generation, claim: false, note };
-        await commitOne(broker, broker.assignment(each.topic, each.partition), commit, timeoutMs);
+        await commitOne(broker, broker.assignment(each.topic, each.partition), commit, leftMs());
         return undefined;
       } catch (error) {
         return error instanceof BellwetherError ? error : asInternalError(error);
@@ -280,6 +282,7 @@ export async function deleteGroup(
   if (shard === undefined) return NOT_COORDINATOR;
   const known = shard.groups.get(group);
   if (known?.isEmpty === false) return { refusal: 'nonEmpty' };
+  const leftMs = countdown(broker.clock, call.timeoutMs);
   // They go with the group, in topics that the caller does not see as well.
   const committed = await committedOffsets(broker, { group }, { ...call, access: FULL_ACCESS });
   const partitions: PartitionRef[] = committed.map(({ topic, partition }) => ({ topic, partition }));
@@ -289,7 +292,7 @@ export async function deleteGroup(
     await deleteOffsets(
       broker,
       { group, partitions: partitions.slice(from, from + DELETE_BATCH_PARTITIONS) },
-      call,
+      { timeoutMs: leftMs() },
     );
   }
   shard.groups.delete(group);

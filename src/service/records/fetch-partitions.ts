@@ -3,6 +3,7 @@
  * limit apply to the request as a whole.
  */
 
+import { countdown } from '../../broker/base/clock.js';
 import type { Fetched, PartitionHost } from '../../broker/partition/partition-host.js';
 import { asInternalError } from '../../broker/base/errors.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -64,6 +65,7 @@ export async function fetchPartitions(
 }> {
   const { signal, access } = call;
   const timeoutMs = await applyThrottle(broker, 'read', call);
+  const timeLeftMs = countdown(broker.clock, timeoutMs);
   const { state } = broker.cluster;
   const partitions = wanted.map((each) =>
     each.topic === '' ? { ...each, topic: state.topicById(each.topicId ?? '') ?? '' } : each,
@@ -84,7 +86,7 @@ export async function fetchPartitions(
   const isThrottled = access.throttle.delayMs('read') > 0;
   const lease = isThrottled
     ? undefined
-    : await fetchBudget.acquire(wantedBytes, FETCH_BUDGET_WAIT_MS, signal);
+    : await fetchBudget.acquire(wantedBytes, Math.min(FETCH_BUDGET_WAIT_MS, timeLeftMs()), signal);
   const outcomes: FetchOutcome[] = [];
   let readBytes = 0;
   for (const [nth, partition] of partitions.entries()) {
@@ -92,7 +94,7 @@ export async function fetchPartitions(
     // If the client is over its quota or no memory could be reserved, return the partition offsets without records.
     const leftBytes = lease === undefined ? 0 : responseBytesMax - readBytes;
     const isFirst = lease !== undefined && readBytes === 0;
-    const outcome = await read(replicaAt, partition, leftBytes, isFirst, timeoutMs);
+    const outcome = await read(replicaAt, partition, leftBytes, isFirst, timeLeftMs());
     outcomes.push(outcome);
     if (outcome instanceof BellwetherError) continue;
     const bytes = bytesOf(outcome);
