@@ -28,6 +28,7 @@ class Rig extends Replica {
     this.balancer = new Balancer(
       {
         ...{ id: 'n1', clock, table, cluster: { state: cluster } },
+        conditions: { transferDelayMs: 0 },
         isAlive: (id) => !this.down.has(id),
         disk: { space: { onLowSpace: () => undefined } },
         log: () => undefined,

@@ -53,7 +53,7 @@ export const LIMITS = {
   maxBlockMsDefault: 1_000,
   /**
    * Maximum time that a leadership transfer may block writes during leader balancing. The limit is low because
-   * balancing is never urgent.
+   * balancing is never urgent. Slow disks and long round trips raise it up to `maxBlockMsDefault`.
    */
   balanceBlockMsMax: 250,
   /** Default interval between retention checks of all partitions. */

@@ -90,6 +90,14 @@ export class ClusterConditions {
     return LIMITS.voteWaitMs + 2 * this.#delayMs;
   }
 
+  /**
+   * Time that slow disks or a slow network add to a leadership transfer. The target must acknowledge the last entry and
+   * then request votes. Each step takes a round trip and a disk write, which may have to wait for another write.
+   */
+  get transferDelayMs(): number {
+    return Math.max(0, 4 * this.#delayMs - 2 * this.typicalRoundTripMs);
+  }
+
   /** Average round-trip time to the peer. Zero before the first heartbeat is acknowledged. */
   roundTripMs(peer: BrokerId): number {
     return this.#peers.get(peer)?.roundTripMs ?? 0;

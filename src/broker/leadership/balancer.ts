@@ -33,6 +33,12 @@ export const BALANCE_ROUND_MS = 100;
 export const BALANCE_RETRY_MS = 1_000;
 /** Maximum backoff before retrying a transfer to the preferred leader. */
 const BALANCE_RETRY_MS_MAX = 60_000;
+/** Time without writes after which a broker transfers leadership even if the cluster is slow. */
+const BALANCE_IDLE_MS = 8_000;
+
+interface BalancingBroker extends TransferringBroker {
+  readonly conditions: { readonly transferDelayMs: number };
+}
 
 /** Balancing state of a Raft group that this broker leads. */
 interface LedGroup {
@@ -51,7 +57,7 @@ interface LedGroup {
 const TRANSFERS_PER_ROUND = Math.floor((BALANCE_TRANSFERS_PER_SECOND_MAX * BALANCE_ROUND_MS) / 1_000);
 
 export class Balancer {
-  readonly #broker: TransferringBroker;
+  readonly #broker: BalancingBroker;
   readonly settings: LeaderBalance;
   readonly #led = new Map<RaftGroupId, LedGroup>();
   readonly #diskFullTransfers: DiskFullTransfers;
@@ -68,7 +74,7 @@ export class Balancer {
   #timerMs = Infinity;
   #cancel: (() => void) | undefined;
 
-  constructor(broker: TransferringBroker, settings: LeaderBalance | undefined) {
+  constructor(broker: BalancingBroker, settings: LeaderBalance | undefined) {
     this.#broker = broker;
     this.#diskFullTransfers = new DiskFullTransfers(broker, () =>
       [...this.#led.values()].map(({ host }) => host),
@@ -204,13 +210,22 @@ export class Balancer {
   #round(): void {
     const nowMs = this.#broker.clock.monotonicMs();
     this.#lastRoundMs = nowMs;
+    const blockMsMax = this.#blockMsMax(nowMs);
+    if (blockMsMax === undefined) {
+      if (this.#imbalanced.size > 0) this.#armAt(nowMs + BALANCE_RETRY_MS);
+      return;
+    }
     let slots = Math.min(TRANSFERS_PER_ROUND, BALANCE_TRANSFERS_IN_FLIGHT_MAX - this.#transfersInFlight);
     let nextMs = Infinity;
     for (const [preferred, imbalanced] of this.#imbalanced) {
       if (!this.#broker.isAlive(preferred)) continue;
       for (const led of imbalanced) {
         if (led.moving) continue;
-        if (slots > 0 && this.#dueMs(led, preferred) <= nowMs && this.#startTransfer(led, preferred, nowMs))
+        if (
+          slots > 0 &&
+          this.#dueMs(led, preferred) <= nowMs &&
+          this.#startTransfer(led, preferred, nowMs, blockMsMax)
+        )
           slots -= 1;
         else nextMs = Math.min(nextMs, this.#dueMs(led, preferred));
       }
@@ -219,14 +234,25 @@ export class Balancer {
   }
 
   /**
+   * Returns how long a transfer may block writes, or undefined if the cluster is too slow for a transfer. Writes must
+   * stay blocked until the target has requested votes. Otherwise the target deposes the leader but loses the election.
+   */
+  #blockMsMax(nowMs: number): number | undefined {
+    const neededMs = LIMITS.balanceBlockMsMax + this.#broker.conditions.transferDelayMs;
+    if (neededMs <= LIMITS.maxBlockMsDefault) return neededMs;
+    const isIdle = [...this.#led.values()].every(({ host }) => nowMs - host.writtenMs > BALANCE_IDLE_MS);
+    return isIdle ? LIMITS.maxBlockMsDefault : undefined;
+  }
+
+  /**
    * Starts a leadership transfer to the preferred leader. If the preferred leader is not eligible yet, schedules a
    * retry and returns false.
    */
-  #startTransfer(led: LedGroup, preferred: BrokerId, nowMs: number): boolean {
+  #startTransfer(led: LedGroup, preferred: BrokerId, nowMs: number, blockMsMax: number): boolean {
     const { raft, id } = led.host;
     const begun =
       isEligibleLeader(this.#broker, led.host, preferred) &&
-      raft.transferLeadership(nowMs, preferred, LIMITS.balanceBlockMsMax, 'BALANCED').ok;
+      raft.transferLeadership(nowMs, preferred, blockMsMax, 'BALANCED').ok;
     if (!begun) {
       led.retryAtMs = nowMs + BALANCE_RETRY_MS;
       return false;
