@@ -45,6 +45,8 @@ export class ClientPort {
   readonly #services = new WeakMap<Broker, Service>();
   /** Requests that a broker has received but not yet responded to. */
   readonly #inFlight = new Map<object, InFlightRequest>();
+  /** Functions that fail the calls whose client is still waiting, with the broker of each call. */
+  readonly #waiting = new Map<() => void, BrokerId>();
 
   constructor(scheduler: Scheduler, random: Random, processOf: (id: BrokerId) => SimProcess | undefined) {
     this.#scheduler = scheduler;
@@ -93,6 +95,11 @@ export class ClientPort {
     return () => process?.isUp === true;
   }
 
+  /** Resets the connections to a broker, so that its calls fail without waiting for their timeouts. */
+  reset(broker: BrokerId): void {
+    for (const [fail, to] of [...this.#waiting]) if (to === broker) fail();
+  }
+
   /** Creates an unopened stream to a broker, or returns undefined if the broker is not running. */
   stream(to: BrokerId): ClientStream | undefined {
     const process = this.#processOf(to);
@@ -128,16 +135,21 @@ export class ClientPort {
         return;
       }
       const { broker } = process;
+      const finish = (settle: () => void): void => {
+        cancel();
+        this.#waiting.delete(lose);
+        settle();
+      };
+      const lose = (): void =>
+        finish(() => reject(new BellwetherError('CONNECTION_LOST', `connection to ${to} was lost`)));
+      this.#waiting.set(lose, to);
       const cancel = this.#scheduler.after(timeoutMs + TIMEOUT_GRACE_MS, OUTSIDE, () =>
-        reject(new BellwetherError('REQUEST_TIMEOUT', `request to ${to} timed out`)),
+        finish(() => reject(new BellwetherError('REQUEST_TIMEOUT', `request to ${to} timed out`))),
       );
       const token = {};
       const respond = (settle: () => void): void => {
         this.#inFlight.delete(token);
-        wire(() => {
-          cancel();
-          settle();
-        });
+        wire(() => finish(settle));
       };
       wire(() => {
         this.#inFlight.set(token, { process, timeoutMs, sinceMs: process.activeMs });

@@ -12,7 +12,7 @@ import type { ClientSafety } from './checkers/client-safety.js';
 import { CONSUMER_GROUP, valueOf } from './checkers/log-matching.js';
 import type { ClientPort, Serve } from './client-port.js';
 import type { Operation, ReadRecord } from '../src/history/types.js';
-import { Producers, TOPIC } from './producers.js';
+import { Producers, type SendOptions, TOPIC } from './producers.js';
 import type { Random } from './runtime/random.js';
 import { Reader } from './reader.js';
 import { TopicChurn } from './topic-churn.js';
@@ -126,8 +126,8 @@ export class Clients {
   }
 
   /** Produces one batch. See `Producers.send`. */
-  send(process: number, partition: number, brokers = this.#brokers): Promise<boolean> {
-    return this.#producers.send(process, partition, brokers);
+  send(process: number, partition: number, brokers = this.#brokers, options?: SendOptions): Promise<boolean> {
+    return this.#producers.send(process, partition, brokers, options);
   }
 
   async #consumeLoop(process: number): Promise<void> {

@@ -85,6 +85,7 @@ export class Faults {
   stop(): void {
     this.#stopped = true;
     const { network, machines } = this.#world;
+    this.#world.soleFault.disturbed();
     network.heal();
     network.duplicates = 0;
     network.losses = 0;
@@ -250,6 +251,7 @@ export class Faults {
   #jumpClock(): boolean {
     const { process } = this.#random.pick(this.#world.machines);
     this.#trace('clock jump');
+    this.#world.soleFault.disturbed();
     if (process === undefined) return true;
     process.jumpClock(this.#random.exponential(2_000), this.#random.between(-1e6, 1e6));
     this.#world.safety.clockIsAhead(process.wallAheadMs);
@@ -302,6 +304,7 @@ export class Faults {
     const to = this.#random.pick(ids.filter((id) => id !== from));
     this.#trace(`${fault} ${from} ${to}`);
     const restores: (() => void)[] = [];
+    if (fault !== 'partition') this.#world.soleFault.disturbed();
     switch (fault) {
       case 'reset':
         network.reset(from, to);
@@ -336,6 +339,7 @@ export class Faults {
     for (const restore of restores) {
       this.#afterFaultDuration(() => {
         this.#trace('a link is restored');
+        this.#world.soleFault.disturbed();
         restore();
       });
     }

@@ -39,6 +39,14 @@ interface Identity {
   sequences: Map<number, number>;
 }
 
+export interface SendOptions {
+  readonly timeoutMs: number;
+  /** Number of bytes to add to the first record, in addition to the random padding. */
+  readonly paddingBytes: number;
+}
+
+const SEND_OPTIONS_DEFAULT: SendOptions = { timeoutMs: PRODUCE_TIMEOUT_MS, paddingBytes: 0 };
+
 /** Result of all attempts to send one batch. */
 interface SendResult {
   outcome: SendOutcome;
@@ -104,12 +112,17 @@ export class Producers {
    * Produces one to three new values in one batch. Resolves with true if the batch was acknowledged.
    * @param brokers Brokers to try while the leader is unknown.
    */
-  async send(process: number, partition: number, brokers: readonly BrokerId[]): Promise<boolean> {
+  async send(
+    process: number,
+    partition: number,
+    brokers: readonly BrokerId[],
+    { timeoutMs, paddingBytes } = SEND_OPTIONS_DEFAULT,
+  ): Promise<boolean> {
     const values = Array.from({ length: 1 + this.#random.below(3) }, () => this.#nextValue++);
     const invokedAtMs = this.#port.nowMs;
     const identity = this.#identities.get(process);
-    const batch = this.#batch(values, identity && producerOf(identity, partition));
-    const result = await this.#attempts(partition, values, batch, identity !== undefined, brokers);
+    const batch = this.#batch(values, identity && producerOf(identity, partition), paddingBytes);
+    const result = await this.#attempts(partition, values, batch, identity !== undefined, brokers, timeoutMs);
     if (identity !== undefined) updateProducerState(identity, partition, values.length, result);
     const completedAtMs = this.#port.nowMs;
     const { outcome, baseOffset } = result;
@@ -133,6 +146,7 @@ export class Producers {
     batch: Uint8Array,
     isIdempotent: boolean,
     brokers: readonly BrokerId[],
+    timeoutMs: number,
   ): Promise<SendResult> {
     const result: SendResult = { outcome: 'failed', baseOffset: undefined, isOutcomeUnknown: false };
     let broker = this.#random.pick(brokers);
@@ -145,7 +159,7 @@ export class Producers {
         );
       }
       try {
-        const { baseOffset, term } = await this.#produce(broker, partition, batch.slice());
+        const { baseOffset, term } = await this.#produce(broker, partition, batch.slice(), timeoutMs);
         values.forEach((value, i) => this.#safety.acknowledged(partition, baseOffset + i, value, term));
         return { outcome: 'ok', baseOffset, isOutcomeUnknown: false };
       } catch (error) {
@@ -193,18 +207,21 @@ export class Producers {
     to: BrokerId,
     partition: number,
     batch: Uint8Array,
+    timeoutMs = PRODUCE_TIMEOUT_MS,
   ): Promise<{ readonly baseOffset: number; readonly term: number }> {
     const request = { topic: TOPIC, partition, acks: 'all', batch } as const;
-    const { baseOffset, term } = await this.#port.call(to, PRODUCE_TIMEOUT_MS, (service, caller, options) =>
+    const { baseOffset, term } = await this.#port.call(to, timeoutMs, (service, caller, options) =>
       service.produce(caller, request, options),
     );
     return { baseOffset: Number(baseOffset), term };
   }
 
-  #batch(values: readonly number[], producer: BatchProducer | undefined): Uint8Array {
+  #batch(values: readonly number[], producer: BatchProducer | undefined, paddingBytes: number): Uint8Array {
     const nowMs = WALL_EPOCH_MS + Math.floor(this.#port.nowMs);
-    const records = values.map((value) => {
-      const bytes = new Uint8Array(8 + this.#random.below(this.#paddingBytesMax + 1));
+    const records = values.map((value, i) => {
+      const bytes = new Uint8Array(
+        8 + (i === 0 ? paddingBytes : 0) + this.#random.below(this.#paddingBytesMax + 1),
+      );
       new DataView(bytes.buffer).setBigUint64(0, BigInt(value));
       return { key: undefined, value: bytes, headers: [], timestampMs: timeOf(value, nowMs) };
     });

@@ -8,6 +8,7 @@ import { FEATURE_LEVEL, FEATURE_LEVEL_FIRST } from '../src/base/feature-level.js
 import type { BrokerId } from '../src/raft/types.js';
 import { ClientSafety } from './checkers/client-safety.js';
 import { Observer } from './checkers/observer.js';
+import { SoleFaultTracker } from './checkers/sole-fault.js';
 import { assertInvariant, Violation } from './checkers/violation.js';
 import { PeriodicChecks, CHECK_INTERVAL_MS } from './checkers/periodic-checks.js';
 import { ClientPort } from './client-port.js';
@@ -20,7 +21,11 @@ import { SimProcess } from './runtime/process.js';
 import { Random } from './runtime/random.js';
 import { OUTSIDE, Scheduler } from './runtime/scheduler.js';
 import { Trace } from './runtime/trace.js';
-import type { LeaderBalance } from '../src/broker/base/broker-options.js';
+import {
+  FAILURE_TIMEOUTS_DEFAULT,
+  type FailureTimeouts,
+  type LeaderBalance,
+} from '../src/broker/base/broker-options.js';
 
 /** Maximum time for the cluster to start, in simulated time. */
 const START_MS_MAX = 10_000;
@@ -37,6 +42,8 @@ export interface WorldOptions {
   readonly mixesReleases?: boolean | undefined;
   readonly snapshotSpacing?: SnapshotPolicy | undefined;
   readonly leaderBalance?: LeaderBalance | undefined;
+  /** Bounds of the failure detection timeouts. Undefined selects the production defaults. */
+  readonly failureTimeouts?: FailureTimeouts | undefined;
   readonly bug?: InjectedBug | undefined;
   readonly print?: ((line: string) => void) | undefined;
 }
@@ -62,6 +69,7 @@ export class World {
     () => this.scheduler.nowMs,
   );
   readonly periodicChecks: PeriodicChecks;
+  readonly soleFault: SoleFaultTracker;
   readonly machines: Machine[];
   /** Broker IDs of the machines that have not been removed. */
   readonly ids: BrokerId[] = [];
@@ -70,6 +78,7 @@ export class World {
   readonly options: WorldOptions;
   /** First invariant violation or unexpected error in the run. */
   violation: Error | undefined;
+  readonly #failureTimeouts: FailureTimeouts;
   readonly #groups: number[] = [];
   /**
    * Generator used only to select releases, so that mixing releases does not change the seed's other random
@@ -91,7 +100,11 @@ export class World {
         if (sender === from) this.guard(() => this.observer.sent(sender, group, message));
       },
     );
-    this.periodicChecks = new PeriodicChecks(this.observer, this.network);
+    this.#failureTimeouts = options.failureTimeouts ?? FAILURE_TIMEOUTS_DEFAULT;
+    this.soleFault = new SoleFaultTracker(this.network, () => this.machines);
+    this.periodicChecks = new PeriodicChecks(this.observer, this.network, this.#failureTimeouts);
+    // An injected bug can cause an election that has no legitimate cause. It must be detected by its own invariant.
+    this.observer.leadershipHistory.requiresCause = options.bug === undefined;
     this.port = new ClientPort(this.scheduler, this.random.fork(), (id) => this.machine(id).process);
     this.machines = [];
     for (let i = 0; i < options.brokers; i++) this.#newMachine(false);
@@ -183,7 +196,11 @@ export class World {
   startPeriodicChecks(): void {
     this.scheduler.after(CHECK_INTERVAL_MS, OUTSIDE, () => {
       this.guard(() => {
-        this.periodicChecks.check(this.live);
+        this.soleFault.update();
+        this.periodicChecks.check(
+          this.live,
+          this.options.bug === undefined ? this.soleFault.current : undefined,
+        );
         this.port.checkTimeouts();
       });
       this.startPeriodicChecks();
@@ -247,6 +264,7 @@ export class World {
       bootstrap: machine.joins ? [] : this.initialBrokers,
       snapshotSpacing: this.options.snapshotSpacing,
       leaderBalance: this.options.leaderBalance,
+      failureTimeouts: this.#failureTimeouts,
       bootCount: machine.bootCount,
       featureLevel: this.#drawFeatureLevel(machine),
       disk,
@@ -333,6 +351,7 @@ export class World {
   kill(machine: Machine, crashesMachine: boolean): void {
     const { process, id } = machine;
     this.trace.line(() => `${id} ${crashesMachine ? 'loses power' : 'is killed'}`);
+    this.soleFault.disturbed();
     if (crashesMachine) this.network.powerOff(id);
     if (process !== undefined && process.state !== 'dead') {
       this.guard(() => this.observer.died(process));
@@ -359,6 +378,7 @@ export class World {
 
   resume(process: SimProcess): void {
     process.resume();
+    this.soleFault.disturbed();
     this.network.improved(...this.ids);
   }
 

@@ -10,6 +10,7 @@ import { assertInvariant } from './violation.js';
 export class ElectionSafety {
   /** Elected leaders, keyed by "group/term". */
   readonly #leaders = new Map<string, string>();
+  readonly #latest = new Map<number, { readonly leader: string; readonly term: number }>();
   readonly #committed: Committed;
 
   constructor(committed: Committed) {
@@ -24,6 +25,11 @@ export class ElectionSafety {
   /** Returns the broker that was elected in a term, or undefined if the term had no leader. */
   leaderOf(group: number, term: number): string | undefined {
     return this.#leaders.get(`${String(group)}/${String(term)}`)?.replace(/#\d+$/, '');
+  }
+
+  /** Returns the leader of the Raft group's highest term that had one. */
+  latestLeaderOf(group: number): string {
+    return this.#latest.get(group)?.leader ?? '';
   }
 
   check({ view, before }: ReplicaChange): void {
@@ -45,6 +51,7 @@ export class ElectionSafety {
       who,
     });
     this.#leaders.set(key, who);
+    if (term > (this.#latest.get(group)?.term ?? 0)) this.#latest.set(group, { leader: broker, term });
     this.#committed.checkLeader(view);
   }
 }

@@ -1,6 +1,7 @@
 /**
  * Checks the leadership history. Each recorded leader must have been elected in that term, each term must appear
- * only once, and all brokers must store a change under the same sequence number.
+ * only once, and all brokers must store a change under the same sequence number. Every change must have a
+ * known cause (I28).
  */
 
 import type { LeadershipChange } from '../../src/cluster/leadership-change.js';
@@ -9,6 +10,8 @@ import type { ElectionSafety } from './election-safety.js';
 import { assertInvariant } from './violation.js';
 
 export class LeadershipHistoryChecker {
+  /** Whether a change with the cause UNKNOWN is a violation. */
+  requiresCause = true;
   readonly #elections: ElectionSafety;
   /**
    * Changes by sequence number, as first observed. A change that was trimmed before it was observed is undefined.
@@ -70,6 +73,8 @@ export class LeadershipHistoryChecker {
       change,
       led,
     });
+    const hasCause = change.cause !== 'UNKNOWN' || !this.requiresCause;
+    assertInvariant(hasCause, 'I28', 'a leader change must have a known cause', { change });
     if (previousTerm === 0) return;
     const ledBefore = this.#elections.leaderOf(group, previousTerm);
     assertInvariant(

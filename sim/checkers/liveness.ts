@@ -3,6 +3,7 @@
  * replicas (L2). If leader balancing is enabled, the preferred leaders must lead (L8).
  */
 
+import type { Broker } from '../../src/broker/broker.js';
 import type { ClusterState } from '../../src/cluster/cluster-state.js';
 import { isSettled } from '../../src/cluster/desired.js';
 import { preferredLeader } from '../../src/cluster/preferred.js';
@@ -101,6 +102,15 @@ export function preferredLeaderFailure(
   const runs = replicas.some(({ broker }) => broker === preferred);
   if (!runs || state.brokers.get(preferred)?.status !== 'ACTIVE') return undefined;
   return `L8: group ${String(group)} is led by ${leader.broker} instead of its preferred leader ${preferred}`;
+}
+
+/** Returns a message if a broker still counts replication data as in flight (I16, B36). */
+export function inFlightFailure(broker: Broker, peers: readonly BrokerId[]): string | undefined {
+  const held = peers.filter((peer) => broker.replication.inFlightBytes(peer) !== 0);
+  const { usedBytes } = broker.memory.budgets.replication;
+  if (held.length === 0 && usedBytes === 0) return undefined;
+  const each = held.map((peer) => `${String(broker.replication.inFlightBytes(peer))} to ${peer}`);
+  return `I16: ${broker.id} has not released its replication window: ${String(usedBytes)} bytes in the memory pool, in flight: ${each.join(', ')}`;
 }
 
 /**

@@ -39,6 +39,8 @@ export class Observer {
   readonly #disks = new Map<SimDisk, { readonly broker: BrokerId; readonly incarnation: string }>();
   readonly #initial = new Map<number, readonly BrokerId[]>();
   readonly #deleted = new Set<number>();
+  /** Target of the last TimeoutNow request, keyed by "group/term". */
+  readonly #transferTargets = new Map<string, BrokerId>();
   /** Incarnations that have ever been registered in the cluster metadata. */
   readonly #registered = new Set<string>();
   readonly #initialBrokers: () => readonly BrokerId[];
@@ -79,11 +81,18 @@ export class Observer {
     return found;
   }
 
+  /** Returns the broker to which the leader of a term tried to transfer its leadership, if any. */
+  transferTargetOf(group: number, term: number): BrokerId | undefined {
+    return this.#transferTargets.get(`${String(group)}/${String(term)}`);
+  }
+
   sent(process: SimProcess, group: RaftGroupId, message: Message): void {
     this.#durability.sent(process, group, message, this.#registered.has(process.incarnation));
     if (message.kind === 'voteReply' && message.granted && !message.preVote) {
       this.#memberships.voted(group, message.requestedTerm, message.to, process.id);
     }
+    if (message.kind === 'timeoutNow')
+      this.#transferTargets.set(`${String(group)}/${String(message.term)}`, message.to);
     if (message.kind === 'append') {
       // Count only appends whose sender still leads that term. A former leader no longer tracks follower progress.
       const raft = this.#views.get(process.id)?.get(group)?.host.raft;

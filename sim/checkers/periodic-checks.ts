@@ -4,6 +4,7 @@
  * - I16: a leader's match index for a follower is on that follower's disk.
  * - I20: a leadership transfer completes or times out.
  * - L5: a leader without a quorum or with a stalled disk steps down.
+ * - L9: a paused or cut-off leader is replaced promptly if its peers are healthy.
  */
 
 import { LIMITS } from '../../src/broker/base/limits.js';
@@ -15,8 +16,10 @@ import type { Observer } from './observer.js';
 import type { ReplicaView } from './replica-view.js';
 import { disksThatCount } from './synced-disks.js';
 import { assertInvariant } from './violation.js';
-import { HEARTBEAT_INTERVAL_MS } from '../../src/broker/peers/liveness.js';
-import { FAILURE_TIMEOUTS_DEFAULT } from '../../src/broker/base/broker-options.js';
+import { HEARTBEAT_INTERVAL_MS, ISOLATED_TIMEOUT_MS } from '../../src/broker/peers/liveness.js';
+import type { FailureTimeouts } from '../../src/broker/base/broker-options.js';
+import { checkReplaced } from './prompt-failover.js';
+import type { SoleFault } from './sole-fault.js';
 
 /** Interval between periodic checks, in simulated time. */
 export const CHECK_INTERVAL_MS = 50;
@@ -24,15 +27,30 @@ export const CHECK_INTERVAL_MS = 50;
  * Maximum duration of a leadership transfer: the catch-up timeout plus the time for which writes may be blocked.
  */
 const TRANSFER_MS_MAX = DEFAULT_RAFT_TUNING.transferCatchUpMs + LIMITS.maxBlockMsDefault;
+/**
+ * The fixed timeouts of release 0.2.0. They also bound the adaptive timeouts while only one broker is faulty.
+ */
+export const FIXED_TIMEOUTS: FailureTimeouts = {
+  heartbeatMsMin: 150,
+  heartbeatMsMax: 350,
+  diskMsMin: 500,
+  diskMsMax: 500,
+};
+/** Tolerance factor for all time limits, which allows for the check interval and for slow clocks. */
+const SLACK = 1.3;
+
 /** Maximum time to lead without a quorum (L5): twice the time needed to detect the loss and step down. */
-const NO_QUORUM_MS_MAX = 2 * (FAILURE_TIMEOUTS_DEFAULT.heartbeatMsMax + DEFAULT_RAFT_TUNING.checkQuorumMs);
+function noQuorumMsMax(heartbeatTimeoutMs: number): number {
+  return 2 * (heartbeatTimeoutMs + DEFAULT_RAFT_TUNING.checkQuorumMs);
+}
+
 /**
  * Maximum time to lead with a stalled disk (L5): the stall timeout, plus one heartbeat interval to detect the stall
  * and one to step down.
  */
-const STALLED_MS_MAX = FAILURE_TIMEOUTS_DEFAULT.diskMsMax + 2 * HEARTBEAT_INTERVAL_MS;
-/** Tolerance factor for all time limits, which allows for the check interval and for slow clocks. */
-const SLACK = 1.3;
+function stalledMsMax(diskTimeoutMs: number): number {
+  return diskTimeoutMs + 2 * HEARTBEAT_INTERVAL_MS;
+}
 
 interface TimedCondition {
   readonly what: string;
@@ -43,6 +61,8 @@ interface TimedCondition {
 export class PeriodicChecks {
   readonly #observer: Observer;
   readonly #network: Network;
+  readonly #timeouts: FailureTimeouts;
+  #soleFault: SoleFault | undefined;
   readonly #transfers = new Map<string, TimedCondition>();
   /** Time since which each leader has been unable to reach a quorum. */
   readonly #withoutQuorum = new Map<string, TimedCondition>();
@@ -51,12 +71,15 @@ export class PeriodicChecks {
   /** Longest time for which a broker remained leader while an fsync was pending. */
   longestStalledLeadMs = 0;
 
-  constructor(observer: Observer, network: Network) {
+  constructor(observer: Observer, network: Network, timeouts: FailureTimeouts) {
+    this.#timeouts = timeouts;
     this.#observer = observer;
     this.#network = network;
   }
 
-  check(live: readonly SimProcess[]): void {
+  check(live: readonly SimProcess[], soleFault: SoleFault | undefined): void {
+    this.#soleFault = soleFault;
+    if (soleFault !== undefined && soleFault.kind !== 'stalledDisk') this.#checkReplaced(soleFault);
     const running = live.filter(({ state }) => state === 'running');
     for (const process of running) {
       let leads = false;
@@ -70,6 +93,13 @@ export class PeriodicChecks {
       if (leads) this.#checkStall(process);
       this.#checkDivergence(process);
     }
+  }
+
+  /** Allows as much time for the replacement as a leader with fixed timeouts has for stepping down. */
+  #checkReplaced(fault: SoleFault): void {
+    const ms = this.#network.scheduler.nowMs - fault.sinceMs;
+    if (ms <= noQuorumMsMax(FIXED_TIMEOUTS.heartbeatMsMax) * SLACK + fault.allowanceMs) return;
+    checkReplaced(this.#observer, fault, ms, this.#network.losses > 0);
   }
 
   /**
@@ -137,7 +167,11 @@ export class PeriodicChecks {
     }
     const what = `${String(term)} ${String(this.#network.improvementsOf(broker))}`;
     const ms = durationOf(this.#withoutQuorum, key, what, process.activeMs);
-    assertInvariant(ms <= NO_QUORUM_MS_MAX * SLACK, 'L5', 'a leader without a quorum must step down', {
+    const fault = this.#soleFault;
+    // A broker that hears no peer doubles its timeout, because it cannot tell whether the whole network is slow.
+    const isolatedMs = fault?.broker === broker ? ISOLATED_TIMEOUT_MS + 2 * fault.allowanceMs : Infinity;
+    const msMax = noQuorumMsMax(Math.min(this.#timeouts.heartbeatMsMax, isolatedMs));
+    assertInvariant(ms <= msMax * SLACK, 'L5', 'a leader without a quorum must step down', {
       group,
       broker,
       term,
@@ -152,10 +186,17 @@ export class PeriodicChecks {
     // Exclude time spent paused, because a paused process can neither step down nor act as a leader.
     const ms = durationOf(this.#stalls, id, String(sinceMs), activeMs);
     if (ms > this.longestStalledLeadMs) this.longestStalledLeadMs = ms;
-    assertInvariant(ms <= STALLED_MS_MAX * SLACK, 'L5', 'a leader with a stalled disk must step down', {
-      broker: id,
-      ms,
-    });
+    const isOnlyFault = this.#soleFault?.broker === id;
+    const timeoutMs = Math.min(this.#timeouts.diskMsMax, isOnlyFault ? FIXED_TIMEOUTS.diskMsMax : Infinity);
+    assertInvariant(
+      ms <= stalledMsMax(timeoutMs) * SLACK,
+      'L5',
+      'a leader with a stalled disk must step down',
+      {
+        broker: id,
+        ms,
+      },
+    );
   }
 }
 

@@ -1,5 +1,6 @@
 /** Aggregates the coverage statistics of many runs. */
 
+import { CONDITION_KINDS } from '../conditions/condition.js';
 import { FAULTS } from '../faults.js';
 import type { RunReport } from './swarm.js';
 
@@ -26,10 +27,17 @@ export class Summary {
     const faults = FAULTS.map((fault) => `${fault} ${String(sum(({ faults: by }) => by.get(fault) ?? 0))}`);
     const total = sum(({ faults: by }) => [...by.values()].reduce((all, count) => all + count, 0));
     const failed = this.#reports.filter(({ failure }) => failure !== undefined).length;
+    const runs = (has: (detection: RunReport['detection']) => boolean): string =>
+      String(this.#reports.filter(({ detection }) => has(detection)).length);
     return [
       `seeds ${String(this.seeds)}, failed ${String(failed)}`,
       `simulated hours ${(virtualMs / 3_600_000).toFixed(2)}`,
       `faults injected ${String(total)}: ${faults.join(', ')}`,
+      `runs with fixed timeouts ${runs(({ failureTimeouts }) => failureTimeouts !== undefined)}, ` +
+        `with a single fault ${runs(({ soleFault }) => soleFault !== undefined)}, ` +
+        CONDITION_KINDS.map((kind) => `${kind} ${runs(({ condition }) => condition?.kind === kind)}`).join(
+          ', ',
+        ),
       `elections ${String(sum(({ elections }) => elections))}, requested failovers ${String(sum(({ moves }) => moves))}`,
       `acknowledged records checked ${String(sum(({ acknowledgedRecords }) => acknowledgedRecords))}`,
       `group member offset commits checked ${String(sum(({ groupCommits }) => groupCommits))}, ` +

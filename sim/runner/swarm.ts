@@ -14,13 +14,20 @@ import {
   convergingReplicas,
   convergenceFailure,
   assignmentFailure,
+  inFlightFailure,
 } from '../checkers/liveness.js';
 import type { ReplicaView } from '../checkers/replica-view.js';
 import { assertInvariant, Violation } from '../checkers/violation.js';
+import { FIXED_TIMEOUTS } from '../checkers/periodic-checks.js';
+import { setCondition } from '../conditions/condition.js';
+import { ConditionPhase } from '../conditions/condition-phase.js';
+import { runSoleFault } from '../conditions/sole-fault-phase.js';
 import { Clients } from '../clients.js';
 import { ManyGroupsWorkload, MANY_GROUPS_TOPIC } from '../many-groups.js';
 import { TOPIC } from '../producers.js';
 import {
+  type Detection,
+  drawDetection,
   drawLoad,
   drawPlan,
   drawSettings,
@@ -55,6 +62,8 @@ const REPAIR_MS = 100;
 const FINAL_READER = 2_000;
 /** First client number of the final producers. There is one producer for each partition. */
 const FINAL_WRITER = 1_000;
+/** Offset added to the run's seed to seed the generator for the failure detection settings and their phase. */
+const DETECTION_SEED = 0xde7ec7;
 
 export interface RunOptions {
   readonly seed: number;
@@ -71,10 +80,16 @@ export interface RunOptions {
   readonly calm?: boolean | undefined;
   /** Whether to run the compacted topic workload. By default, the seed decides. */
   readonly compacted?: boolean | undefined;
+  /**
+   * By default, the seed decides. A run with an injected bug uses fixed timeouts, and a run with a `plan` uses the
+   * production defaults without an additional phase.
+   */
+  readonly detection?: Detection | undefined;
 }
 
 export interface RunReport {
   readonly seed: number;
+  readonly detection: Detection;
   readonly failure:
     | { readonly message: string; readonly stack: string | undefined; readonly lastLines: readonly string[] }
     | undefined;
@@ -124,13 +139,18 @@ class Run {
   readonly #compactedTopic: CompactedTopicWorkload | undefined;
   #cleanedSegments = 0;
   readonly #faults: Faults;
+  readonly #detection: Detection;
+  readonly #detectionRandom: Random;
 
   constructor(options: RunOptions) {
     this.#options = options;
     const { seed, bug, print } = options;
     const calm = options.calm === true;
     const settings = drawSettings(seed, calm);
-    const world = new World({ seed, bug, print, ...settings });
+    this.#detectionRandom = new Random(seed + DETECTION_SEED);
+    this.#detection = detectionOf(options, this.#detectionRandom);
+    const { failureTimeouts } = this.#detection;
+    const world = new World({ seed, bug, print, ...settings, failureTimeouts });
     this.world = world;
     const { random } = world;
     const load = drawLoad(random, settings.partitions, calm);
@@ -169,14 +189,20 @@ class Run {
   async play(): Promise<void> {
     const { world } = this;
     await world.start();
-    if (this.#options.calm !== true) this.#enableMessageFaults();
     world.startPeriodicChecks();
+    const { soleFault, condition, keepsCondition = false } = this.#detection;
+    if (soleFault !== undefined) await runSoleFault(world, this.#clients, soleFault, this.#detectionRandom);
+    if (condition !== undefined)
+      await new ConditionPhase(world, this.#clients, condition, this.#detectionRandom).run();
+    if (condition !== undefined && !keepsCondition) setCondition(world, undefined);
+    if (this.#options.calm !== true) this.#enableMessageFaults();
     this.#clients.start();
     this.#groupLoad?.start();
     this.#manyGroups?.start();
     this.#compactedTopic?.start();
     this.#faults.start();
     await world.run(this.#options.faultPhaseMs ?? FAULT_PHASE_MS);
+    if (keepsCondition) setCondition(world, undefined);
     this.#faults.stop();
     this.#clients.stop();
     this.#groupLoad?.stop();
@@ -255,6 +281,12 @@ class Run {
         convergenceFailure(group, this.#replicasOf(group), lost) ??
         (newestBroker && assignmentFailure(group, newestBroker.cluster.state, lost)) ??
         this.#preferredLeaderFailure(group);
+      if (reason !== undefined) return reason;
+    }
+    const peers = machines.map(({ id }) => id);
+    for (const { id, broker } of live) {
+      const reason =
+        broker && isParticipating(this.world.machine(id)) ? inFlightFailure(broker, peers) : undefined;
       if (reason !== undefined) return reason;
     }
     const entered = [...(newestBroker?.cluster.state.brokers.keys() ?? [])].sort();
@@ -429,6 +461,7 @@ class Run {
     const { world } = this;
     return {
       seed: this.#options.seed,
+      detection: this.#detection,
       failure,
       virtualMs: world.scheduler.nowMs,
       events: world.scheduler.events,
@@ -446,6 +479,12 @@ class Run {
       rejectedProbesMax: world.observer.probes.probesMax,
     };
   }
+}
+
+function detectionOf({ detection, bug, plan }: RunOptions, random: Random): Detection {
+  if (detection !== undefined) return detection;
+  if (bug !== undefined) return { failureTimeouts: FIXED_TIMEOUTS };
+  return plan === undefined ? drawDetection(random) : {};
 }
 
 function isParticipating({ lost, removed }: Machine): boolean {

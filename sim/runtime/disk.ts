@@ -39,10 +39,12 @@ export type DiskBug = 'syncIsInstantAndEmpty' | 'syncErrorIsSwallowed' | 'lastSy
 
 /** Free space that a disk reports unless it is full. */
 const SIZE_BYTES = 2 ** 40;
+/** Mean fsync latency of a healthy disk. */
+const SYNC_MS = 0.5;
 
 export class SimDisk {
   readonly behavior: DiskBehavior = {
-    syncMs: 0.5,
+    syncMs: SYNC_MS,
     stalledUntilMs: 0,
     fullUntilMs: 0,
     failSync: undefined,
@@ -52,6 +54,8 @@ export class SimDisk {
   image: DurableImage;
   /** Injected disk bug, or undefined if the disk reports fsyncs correctly. */
   bug: DiskBug | undefined;
+  /** Range of the latency that a cluster-wide condition adds to every fsync. */
+  slowSync: { readonly syncMsMin: number; readonly syncMsMax: number } | undefined;
   readonly #scheduler: Scheduler;
   /** Start times of the pending fsyncs. */
   readonly #syncsSinceMs: number[] = [];
@@ -70,10 +74,19 @@ export class SimDisk {
 
   /** Clears all disk faults and completes the pending fsyncs. */
   recover(): void {
-    Object.assign(this.behavior, { syncMs: 0.5, stalledUntilMs: 0, fullUntilMs: 0 });
+    Object.assign(this.behavior, { syncMs: SYNC_MS, stalledUntilMs: 0, fullUntilMs: 0 });
     Object.assign(this.behavior, { failSync: undefined, failWrite: undefined });
     for (const release of [...this.#release]) release();
     this.#release.clear();
+  }
+
+  get isStalled(): boolean {
+    return this.#scheduler.nowMs < this.behavior.stalledUntilMs;
+  }
+
+  /** Whether the disk is slow or full. */
+  get isDegraded(): boolean {
+    return this.slowSync !== undefined || this.behavior.syncMs > SYNC_MS || this.behavior.fullUntilMs > 0;
   }
 
   /** Start time of the oldest pending fsync, or undefined if none is pending. */
@@ -243,7 +256,9 @@ export class SimDisk {
     if (this.bug === 'syncIsInstantAndEmpty') return Promise.resolve();
     const covered = inode.unsynced.slice();
     const { syncMs, stalledUntilMs } = this.behavior;
-    const ownMs = syncMs * 0.2 + this.#random.exponential(syncMs * 0.8);
+    const { slowSync } = this;
+    const addedMs = slowSync === undefined ? 0 : this.#random.between(slowSync.syncMsMin, slowSync.syncMsMax);
+    const ownMs = addedMs + syncMs * 0.2 + this.#random.exponential(syncMs * 0.8);
     const waitMs = Math.max(ownMs, stalledUntilMs - this.#scheduler.nowMs);
     this.#syncsSinceMs.push(this.#scheduler.nowMs);
     return new Promise((resolve, reject) => {

@@ -1,5 +1,5 @@
 /**
- * The simulated network between brokers. It models latency, and links that are cut, stalled or refuse connections.
+ * The simulated network between brokers. It models latency, bandwidth, and links that are cut, stalled or refuse connections.
  * Links are directed, so a network partition can be asymmetric.
  */
 
@@ -17,6 +17,8 @@ interface Link {
   refusals: number;
   stuckUntilMs: number;
   slowness: number;
+  /** Time at which the link has transmitted all queued replication data. */
+  busyUntilMs: number;
   readonly onRestored: Set<() => void>;
 }
 
@@ -33,6 +35,13 @@ export class Network implements NetworkPort {
   readonly #improvements = new Map<BrokerId, number>();
   /** Mean one-way latency. */
   delayMs = 0.5;
+  /** One-way latency that a cluster-wide condition adds to every message. */
+  addedDelayMs = 0;
+  /**
+   * Capacity of each link. Replication data waits for all earlier data on its link. Other messages use other
+   * connections, so they wait only in the router's queue, for at most `queueMs`. Undefined means unlimited.
+   */
+  bandwidth: { readonly bytesPerSecond: number; readonly queueMs: number } | undefined;
   /** Fraction of unary requests that are delivered twice. */
   duplicates = 0;
   /** Fraction of unary calls that lose their request or their response while the connection stays up. */
@@ -96,6 +105,15 @@ export class Network implements NetworkPort {
     return this.#link(from, to).cuts === 0;
   }
 
+  /** Whether any link is slow, stalled or refuses connections. */
+  get isDegraded(): boolean {
+    if (this.addedDelayMs > 0 || this.bandwidth !== undefined) return true;
+    return [...this.#links.values()].some(
+      ({ refusals, slowness, stuckUntilMs }) =>
+        refusals > 0 || slowness > 1 || stuckUntilMs > this.scheduler.nowMs,
+    );
+  }
+
   refuses(from: BrokerId, to: BrokerId): boolean {
     return this.#link(from, to).refusals > 0;
   }
@@ -145,7 +163,7 @@ export class Network implements NetworkPort {
     const key = `${from}>${to}`;
     let link = this.#links.get(key);
     if (link === undefined) {
-      link = { cuts: 0, refusals: 0, stuckUntilMs: 0, slowness: 1, onRestored: new Set() };
+      link = { cuts: 0, refusals: 0, stuckUntilMs: 0, slowness: 1, busyUntilMs: 0, onRestored: new Set() };
       this.#links.set(key, link);
     }
     return link;
@@ -172,12 +190,25 @@ export class Network implements NetworkPort {
     this.at(b)?.resetStreams(a);
   }
 
-  /** Returns a random latency for one message, based on the current state of the link. */
-  transitMs(from: BrokerId, to: BrokerId): number {
+  /**
+   * Returns a random latency for one message, based on the current state of the link.
+   * @param bytes Size of the message if it carries replication data.
+   */
+  transitMs(from: BrokerId, to: BrokerId, bytes = 0): number {
     this.messages += 1;
     const link = this.#link(from, to);
     const ownMs = link.slowness * this.delayMs * (0.2 + this.random.exponential(0.8));
-    return Math.max(ownMs, link.stuckUntilMs - this.scheduler.nowMs);
+    const addedMs = this.addedDelayMs + this.#queueingMs(link, bytes);
+    return Math.max(ownMs + addedMs, link.stuckUntilMs - this.scheduler.nowMs);
+  }
+
+  #queueingMs(link: Link, bytes: number): number {
+    if (this.bandwidth === undefined) return 0;
+    const { nowMs } = this.scheduler;
+    const queuedMs = Math.max(0, link.busyUntilMs - nowMs);
+    if (bytes === 0) return Math.min(queuedMs, this.bandwidth.queueMs);
+    link.busyUntilMs = nowMs + queuedMs + (1_000 * bytes) / this.bandwidth.bytesPerSecond;
+    return link.busyUntilMs - nowMs;
   }
 
   /** Delivers a message without ordering guarantees. The message is dropped if the link is cut when it arrives. */

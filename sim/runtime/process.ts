@@ -20,7 +20,7 @@ import type { Network } from './network.js';
 import type { InjectedBug } from './injected-bug.js';
 import type { Random } from './random.js';
 import type { Owner, Scheduler } from './scheduler.js';
-import type { LeaderBalance } from '../../src/broker/base/broker-options.js';
+import type { FailureTimeouts, LeaderBalance } from '../../src/broker/base/broker-options.js';
 
 /** Storage sizes are small so that a run rolls many journal files and reads uncached entries. */
 const JOURNAL_FILE_BYTES = 64 * 1024;
@@ -47,6 +47,7 @@ export interface ProcessOptions {
   readonly snapshotSpacing: SnapshotPolicy | undefined;
   /** Leader balancing settings. Undefined selects the production default. */
   readonly leaderBalance: LeaderBalance | undefined;
+  readonly failureTimeouts: FailureTimeouts;
   /** Highest feature level that this process supports. */
   readonly featureLevel: number;
   /** Number of times that this broker has been started, including this start. */
@@ -122,6 +123,10 @@ export class SimProcess implements Owner {
   get activeMs(): number {
     const { nowMs } = this.options.scheduler;
     return (this.state === 'paused' ? this.#pausedAtMs : nowMs) - this.#bootedMs - this.#pausedMs;
+  }
+
+  get isDrifting(): boolean {
+    return this.#rate !== 1;
   }
 
   get clockAheadMs(): number {
@@ -225,6 +230,7 @@ export class SimProcess implements Owner {
         address: `${id}:1`,
         rack: '',
         leaderBalance,
+        failureTimeouts: this.options.failureTimeouts,
         retentionCheckMs: RETENTION_CHECK_MS,
         scrubIntervalMs: SCRUB_PAUSE_MS,
         featureLevel,

@@ -55,9 +55,9 @@ export class Stream implements Connection {
   }
 
   /** Sends a message from the endpoint `by`. `receive` runs at the other endpoint if the stream is still open. */
-  send(by: Endpoint, receive: (events: PeerEvents) => void): void {
+  send(by: Endpoint, receive: (events: PeerEvents) => void, bytes = 0): void {
     const far = by === this.dialler ? this.listener : this.dialler;
-    this.#transmit(by, () => {
+    this.#transmit(by, bytes, () => {
       const { scheduler, poweredOff } = this.#network;
       if (far.events === undefined && !poweredOff.has(far.process.id)) {
         // The remote machine is up but its broker is not running, so the connection is reset.
@@ -79,7 +79,7 @@ export class Stream implements Connection {
   end(by: Endpoint, notifiesPeer: boolean): void {
     const far = by === this.dialler ? this.listener : this.dialler;
     if (notifiesPeer) {
-      this.#transmit(by, () => {
+      this.#transmit(by, 0, () => {
         this.#network.scheduler.after(0, far.process, () => {
           this.#ended = true;
           far.streamEnded(this);
@@ -118,12 +118,12 @@ export class Stream implements Connection {
     return !this.#broken && end.holds(this);
   }
 
-  #transmit(by: Endpoint, arrive: () => void): void {
+  #transmit(by: Endpoint, bytes: number, arrive: () => void): void {
     const direction = by === this.dialler ? this.#forth : this.#back;
     const { scheduler } = this.#network;
     const atMs = Math.max(
       direction.lastMs,
-      scheduler.nowMs + this.#network.transitMs(direction.from, direction.to),
+      scheduler.nowMs + this.#network.transitMs(direction.from, direction.to, bytes),
     );
     direction.lastMs = atMs;
     scheduler.after(atMs - scheduler.nowMs, OUTSIDE, () => this.#arrive(direction, arrive));

@@ -29,6 +29,9 @@ import { Dial } from './dial.js';
 import { describeMessage } from './trace.js';
 import type { Connection, Endpoint, Machine, StreamKind, NetworkPort } from './wires.js';
 
+/** Approximate encoded size of a message or log entry without its payload. */
+const HEADER_BYTES = 32;
+
 /** A unary call in flight. */
 interface Call {
   readonly to: BrokerId;
@@ -166,10 +169,12 @@ export class SimTransport implements PeerTransport, Endpoint {
   ): void {
     this.recordSent(to, appends);
     const from = this.process.id;
-    this.#dials.get(to)?.data.stream?.send(this, (far) => {
+    const bytes = appends.reduce((sum, { message }) => sum + sizeOf(message), HEADER_BYTES);
+    const receive = (far: PeerEvents): void => {
       far.dataReceived(from);
       far.appendsReceived(from, appends, announcements);
-    });
+    };
+    this.#dials.get(to)?.data.stream?.send(this, receive, bytes);
   }
 
   sendAppendReplies(to: BrokerId, replies: readonly InGroup<ReplicationReply>[]): void {
@@ -294,6 +299,11 @@ export class SimTransport implements PeerTransport, Endpoint {
       if (random.chance(duplicates)) request();
     });
   }
+}
+
+function sizeOf(message: Replication): number {
+  if (message.kind === 'installSnapshot') return HEADER_BYTES + message.chunk.length;
+  return message.entries.reduce((sum, { payload }) => sum + HEADER_BYTES + payload.length, HEADER_BYTES);
 }
 
 function farEnd(stream: Connection, near: Endpoint): BrokerId {

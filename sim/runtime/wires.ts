@@ -21,8 +21,9 @@ export interface Connection {
   readonly listener: Endpoint;
   /**
    * Sends a message from the endpoint `by`. `receive` runs at the other endpoint if the connection is still open.
+   * @param bytes Size of the message if it carries replication data.
    */
-  send(by: Endpoint, receive: (events: PeerEvents) => void): void;
+  send(by: Endpoint, receive: (events: PeerEvents) => void, bytes?: number): void;
   /**
    * Closes the connection from the endpoint `by`.
    * @param notifiesPeer False if the machine lost power, in which case the peer is not notified.
@@ -70,6 +71,6 @@ export interface NetworkPort {
   refuses(from: BrokerId, to: BrokerId): boolean;
   whenRestored(from: BrokerId, to: BrokerId, run: () => void): void;
   whenPoweredOn(id: BrokerId, run: () => void): void;
-  transitMs(from: BrokerId, to: BrokerId): number;
+  transitMs(from: BrokerId, to: BrokerId, bytes?: number): number;
   deliver(from: BrokerId, to: BrokerId, receive: (far: Endpoint, events: PeerEvents) => void): void;
 }
