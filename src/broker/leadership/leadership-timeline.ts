@@ -70,7 +70,7 @@ export class LeadershipTimeline {
   readonly #leaderLosses = new Map<RaftGroupId, LeaderLoss>();
   /** The last suspicion of each peer, which is kept after the link recovers. */
   readonly #pastSuspicions = new Map<BrokerId, Suspicion>();
-  /** The cause that another replica gave for each group's election. */
+  /** The cause that another replica, or this broker's own TimeoutNow request, gave for each group's election. */
   readonly #reportedCauses = new Map<RaftGroupId, LeadershipCause>();
   /** Raft groups that have had no client write since this broker became their leader, oldest first. */
   readonly #pendingFirstWrites = new Map<RaftGroupId, PendingFirstWrite>();
@@ -153,11 +153,11 @@ export class LeadershipTimeline {
   /** Adds this broker's explanation of the election to a vote request or response. The winner may have none of its own. */
   withCause<M>({ group, message }: InGroup<M>): InGroup<M> {
     const raft = this.#context.raftOf(group);
-    const cause = raft && this.#explain(group, raft).cause;
+    const cause = raft === undefined || raft.role === 'leader' ? undefined : this.#explain(group, raft).cause;
     return cause === undefined || cause === 'UNKNOWN' ? { group, message } : { group, message, cause };
   }
 
-  /** Records the explanation in another replica's vote request or response. */
+  /** Records the explanation in another replica's vote request or response, or in this broker's TimeoutNow request. */
   causeReported(group: RaftGroupId, cause: LeadershipCause | undefined): void {
     if (cause !== undefined && this.#context.raftOf(group) !== undefined)
       this.#reportedCauses.set(group, cause);
@@ -231,7 +231,13 @@ export class LeadershipTimeline {
     const own = causeOf(raft, previous, announced, why);
     if (own !== 'UNKNOWN') return { previous, why, cause: own };
     const past = previous && this.#pastSuspicions.get(previous.leader);
-    return { previous, why, cause: this.#reportedCauses.get(id) ?? past?.cause ?? own };
+    // Without a transfer, a later term starts only after a quorum has granted pre-votes against the leader.
+    const wasDeposed = previous?.leader === this.#context.self && raft.term > previous.term;
+    return {
+      previous,
+      why,
+      cause: this.#reportedCauses.get(id) ?? past?.cause ?? (wasDeposed ? 'QUORUM_LOST' : own),
+    };
   }
 
   #dropLate(nowMs: number): void {

@@ -56,6 +56,8 @@ export class PeerCalls {
   }
 
   orderCampaigns(to: BrokerId, orders: readonly InGroup<TimeoutNow>[]): void {
+    // The target can depose this leader and then lose the election, even if the transfer has been aborted by then.
+    for (const { group, message } of orders) this.#context.timeline().causeReported(group, message.cause);
     const ordered = this.#context.transport.orderCampaigns(to, orders).catch((error: unknown) => {
       const reason = error instanceof BellwetherError ? error.reason : undefined;
       if (reason === 'SHUTTING_DOWN') {
