@@ -98,7 +98,6 @@ describe('the maximum disk timeout', () => {
 });
 
 it('a leader change without a cause violates I28', async () => {
-  // oxlint-disable-next-line typescript/unbound-method
   const { began } = LeadershipTimeline.prototype;
   vi.spyOn(LeadershipTimeline.prototype, 'began').mockImplementation(function (
     this: LeadershipTimeline,
