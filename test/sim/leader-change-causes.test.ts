@@ -1,5 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { World } from '../../sim/world.js';
+import { asRaftGroupId } from '../../src/raft/types.js';
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -45,4 +46,23 @@ it('records the cause of a transfer whose target deposes the leader and loses th
 
 it('records QUORUM_LOST for a leader that is deposed by a campaign it knows nothing about', async () => {
   expect(await causeAfterLostCampaign(false)).toBe('QUORUM_LOST');
+});
+
+it('records RESTARTED if all brokers restart before the followers of a new partition have written anything', async () => {
+  const world = new World({ seed: 1, brokers: 3, partitions: 1 });
+  await world.start();
+  await world.run(1_000);
+  // With feature level 2, the initial leader of a new partition needs no votes.
+  const request = { topic: 'new', partitions: 1, replicationFactor: 3 };
+  await Promise.all([
+    world.port.call('n1', 1_000, (service, caller, options) => service.createTopic(caller, request, options)),
+    world.run(1_000),
+  ]);
+  const group = world.newestBroker?.cluster.state.partition('new', 0)?.group ?? asRaftGroupId(0);
+  const leader = world.observer.elections.latestLeaderOf(group);
+  for (const machine of world.machines) world.kill(machine, true);
+  for (const machine of world.machines) if (machine.id !== leader) world.boot(machine);
+  await world.run(3_000);
+  const changes = world.newestBroker?.cluster.state.leadership.ofGroup(group);
+  expect(changes?.map(({ cause }) => cause)).toEqual(['RESTARTED', 'CREATED']);
 });

@@ -231,13 +231,8 @@ export class LeadershipTimeline {
     const own = causeOf(raft, previous, announced, why);
     if (own !== 'UNKNOWN') return { previous, why, cause: own };
     const past = previous && this.#pastSuspicions.get(previous.leader);
-    // Without a transfer, a later term starts only after a quorum has granted pre-votes against the leader.
-    const wasDeposed = previous?.leader === this.#context.self && raft.term > previous.term;
-    return {
-      previous,
-      why,
-      cause: this.#reportedCauses.get(id) ?? past?.cause ?? (wasDeposed ? 'QUORUM_LOST' : own),
-    };
+    const inferred = inferredCause(this.#context.self, raft.term, previous, announced);
+    return { previous, why, cause: this.#reportedCauses.get(id) ?? past?.cause ?? inferred };
   }
 
   #dropLate(nowMs: number): void {
@@ -277,6 +272,19 @@ function causeOf(
   if (previous === undefined && (electedAs?.termStart ?? Infinity) <= 1) return 'CREATED';
   if (why !== undefined) return why.cause;
   return announced === undefined && recoveredTerm > 0 ? 'RESTARTED' : 'UNKNOWN';
+}
+
+/** Infers the cause if neither this broker nor any voter observed the end of the previous leadership. */
+function inferredCause(
+  self: BrokerId,
+  term: Term,
+  previous: PreviousLeader | undefined,
+  announced: PreviousLeader | undefined,
+): LeadershipCause {
+  // This process has never heard from a leader. A new replica can restart before it has written anything.
+  if (announced === undefined) return previous === undefined ? 'UNKNOWN' : 'RESTARTED';
+  // Without a transfer, a later term starts only after a quorum has granted pre-votes against the leader.
+  return previous?.leader === self && term > previous.term ? 'QUORUM_LOST' : 'UNKNOWN';
 }
 
 /** Returns the leader with the highest term below `term`. */
