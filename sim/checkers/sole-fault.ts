@@ -5,8 +5,9 @@
 
 import { FALSE_ALARM_FACTOR, FALSE_ALARM_HALF_LIFE_MS } from '../../src/broker/peers/adaptive-timeout.js';
 import type { BrokerId } from '../../src/raft/types.js';
-import type { Machine } from '../machine.js';
+import type { SimDisk } from '../runtime/disk.js';
 import type { Network } from '../runtime/network.js';
+import type { SimProcess } from '../runtime/process.js';
 
 /** Time without any fault after which the cluster counts as healthy. Brokers remember heavy load for 5 s. */
 export const HEALTHY_AFTER_MS = 5_500;
@@ -14,6 +15,18 @@ export const HEALTHY_AFTER_MS = 5_500;
 const RECOVERY_MS = 300;
 
 export const SOLE_FAULT_KINDS = ['stalledDisk', 'paused', 'cutOff'] as const;
+
+/** The state of a simulated machine that determines whether it is healthy. */
+interface Machine {
+  readonly id: BrokerId;
+  readonly disk: SimDisk;
+  readonly process: SimProcess | undefined;
+  readonly lost: string | undefined;
+  readonly joining: boolean;
+  readonly leaving: boolean;
+  readonly replacing: boolean;
+  readonly removed: boolean;
+}
 
 interface BrokerFault {
   readonly broker: BrokerId;

@@ -21,13 +21,12 @@ import { assertInvariant, Violation } from '../checkers/violation.js';
 import { FIXED_TIMEOUTS } from '../checkers/periodic-checks.js';
 import { setCondition } from '../conditions/condition.js';
 import { ConditionPhase } from '../conditions/condition-phase.js';
+import { type Detection, drawDetection } from '../conditions/detection.js';
 import { runSoleFault } from '../conditions/sole-fault-phase.js';
 import { Clients } from '../clients.js';
 import { ManyGroupsWorkload, MANY_GROUPS_TOPIC } from '../many-groups.js';
 import { TOPIC } from '../producers.js';
 import {
-  type Detection,
-  drawDetection,
   drawLoad,
   drawPlan,
   drawSettings,
