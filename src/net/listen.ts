@@ -3,6 +3,7 @@
 import type { Server, Socket } from 'node:net';
 import { socketAddress } from '../base/config.js';
 import { BellwetherError } from '../errors/bellwether-error.js';
+import { interceptEvent } from './private-apis.js';
 
 /** Maximum number of additional ports to try after the requested port. */
 const PORTS_TRIED_MAX = 100;
@@ -34,10 +35,8 @@ export async function listenAt(server: Server, address: string): Promise<number>
  * the socket if `admit` returns false.
  */
 export function admitConnections(server: Server, admit: (socket: Socket) => boolean): void {
-  const listeners = server.listeners('connection') as ((socket: Socket) => void)[];
-  server.removeAllListeners('connection');
-  server.on('connection', (socket) => {
-    if (admit(socket)) for (const listener of listeners) listener.call(server, socket);
+  interceptEvent(server, 'connection', (socket, proceed) => {
+    if (admit(socket)) proceed();
     else socket.destroy();
   });
 }

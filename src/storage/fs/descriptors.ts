@@ -25,11 +25,12 @@ function limitFromProc(): string | undefined {
 
 /** The diagnostic report is slower than /proc, but is available on all platforms. */
 function limitFromReport(): unknown {
-  const excludeNetwork: unknown = Reflect.get(process.report, 'excludeNetwork');
+  const settings: typeof process.report & { excludeNetwork?: boolean } = process.report;
+  const { excludeNetwork = false } = settings;
   // Otherwise the report performs a blocking DNS lookup for each open socket.
-  Reflect.set(process.report, 'excludeNetwork', true);
+  settings.excludeNetwork = true;
   const report: { userLimits?: { open_files?: { soft?: unknown } } } = process.report.getReport();
-  Reflect.set(process.report, 'excludeNetwork', excludeNetwork === true);
+  settings.excludeNetwork = excludeNetwork;
   return report.userLimits?.open_files?.soft;
 }
 

@@ -42,10 +42,10 @@ async function instantiate(): Promise<ZSTDDecoder> {
   const descriptor = Object.getOwnPropertyDescriptor(globalThis, 'fetch');
   let initialized: Promise<void>;
   try {
-    Reflect.deleteProperty(globalThis, 'fetch');
+    if (descriptor?.configurable === true) delete (globalThis as { fetch?: unknown }).fetch;
     initialized = decoder.init();
   } finally {
-    if (descriptor !== undefined) Reflect.defineProperty(globalThis, 'fetch', descriptor);
+    if (descriptor?.configurable === true) Object.defineProperty(globalThis, 'fetch', descriptor);
   }
   await initialized;
   return decoder;
