@@ -13,6 +13,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { freePorts } from '../../src/cli/launch/free-ports.js';
 import { type BellwetherClient, connect } from '../../src/client/index.js';
 import { brokerCertificateDirectory, localCertificates } from '../../src/security/certificate-directory.js';
+import { lz4Frame } from '../wire/frames.js';
 import { LAUNCHER, temporaryFolder, until } from './processes.js';
 
 const { CompressionCodecs, CompressionTypes, logLevel, Partitioners } = kafkajs;
@@ -24,7 +25,7 @@ const VALUE_BYTES = 100_000;
 
 type Transform = (bytes: Buffer) => Uint8Array;
 
-const lz4 = createRequire(import.meta.url)('lz4js') as Record<'compress' | 'decompress', Transform>;
+const lz4 = createRequire(import.meta.url)('lz4js') as Record<'decompress', Transform>;
 const { zstdCompressSync, zstdDecompressSync } = zlib as typeof zlib &
   Partial<Record<'zstdCompressSync' | 'zstdDecompressSync', Transform>>;
 
@@ -43,6 +44,11 @@ function zstdRawBlock(bytes: Buffer): Buffer {
   return Buffer.concat([header, bytes]);
 }
 
+/** An LZ4 frame of two stored blocks. lz4js writes linked blocks, which Kafka rejects. */
+function lz4StoredBlocks(bytes: Buffer): Buffer {
+  return lz4Frame([{ stored: bytes.subarray(0, 65_536) }, { stored: bytes.subarray(65_536) }]);
+}
+
 function kafkaCodec(compress: Transform, decompress: Transform): () => object {
   return () => ({
     compress: ({ buffer }: { buffer: Buffer }) => Buffer.from(compress(buffer)),
@@ -51,7 +57,7 @@ function kafkaCodec(compress: Transform, decompress: Transform): () => object {
 }
 
 CompressionCodecs[CompressionTypes.Snappy] = kafkaCodec(snappyLiteral, (bytes) => bytes.subarray(7));
-CompressionCodecs[CompressionTypes.LZ4] = kafkaCodec(lz4.compress, lz4.decompress);
+CompressionCodecs[CompressionTypes.LZ4] = kafkaCodec(lz4StoredBlocks, lz4.decompress);
 CompressionCodecs[CompressionTypes.ZSTD] = kafkaCodec(
   zstdCompressSync ?? zstdRawBlock,
   zstdDecompressSync ?? ((bytes) => bytes.subarray(9)),

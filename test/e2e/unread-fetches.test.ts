@@ -9,9 +9,11 @@ import { RawClient } from '../kafka/raw-client.js';
 import { MemoryPool } from '../../src/base/memory-pool.js';
 
 const ORDERS = { topic: 'orders', partition: 0 };
-const BATCH_BYTES = 1_000_000;
+const BATCH_BYTES = 875_000;
 /** What the largest answer to one of Kafka's clients has. */
 const BATCHES = 8;
+/** One eighth of the budget is reserved for small fetches. */
+const LARGE_FETCH_BYTES = (new MemoryPool().budgets.fetch.limitBytes * 7) / 8;
 
 let cluster: TestCluster;
 
@@ -62,7 +64,7 @@ it('answers that nobody reads make those of others smaller, until their client i
   const request = requestSerialize(
     FetchRequest.fromPartial({ ...ORDERS, format: FetchFormat.RECORD_BATCHES }),
   );
-  for (let bytes = 0; bytes < new MemoryPool().budgets.fetch.limitBytes / 2; bytes += BATCH_BYTES) {
+  for (let bytes = 0; bytes < LARGE_FETCH_BYTES / 2; bytes += BATCH_BYTES) {
     const stream = session.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' });
     stream.end(Buffer.concat([Buffer.from([0, 0, 0, 0, request.length]), request]));
     await once(stream, 'response');
