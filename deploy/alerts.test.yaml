@@ -317,15 +317,37 @@ tests:
   - name: StreamsNearLimit
     interval: 15s
     input_series:
-      - series: 'bellwether_streams{job="bellwether",instance="n1",kind="consume"}'
+      - series: 'bellwether_streams{job="bellwether",instance="n1",kind="watch"}'
         values: '950x60'
+      - series: 'bellwether_streams{job="bellwether",instance="n1",kind="produce"}'
+        values: '5000x60'
+      - series: 'bellwether_streams{job="bellwether",instance="n1",kind="consume"}'
+        values: '32000x60'
+      - series: 'bellwether_memory_limit_bytes{job="bellwether",instance="n1",budget="produce"}'
+        values: '134217728x60'
+      - series: 'bellwether_memory_limit_bytes{job="bellwether",instance="n1",budget="consume"}'
+        values: '134217728x60'
     alert_rule_test:
       - { eval_time: 4m, alertname: BellwetherStreamsNearLimit, exp_alerts: [] }
       - eval_time: 6m
         alertname: BellwetherStreamsNearLimit
         exp_alerts:
           - exp_labels: { severity: warning, job: bellwether, instance: 'n1', kind: consume }
-            exp_annotations: { summary: 'n1 has 950 open consume streams, and the limit is 1000' }
+            exp_annotations: { summary: 'n1 has 32000 open consume streams, over 90% of the limit' }
+          - exp_labels: { severity: warning, job: bellwether, instance: 'n1', kind: watch }
+            exp_annotations: { summary: 'n1 has 950 open watch streams, over 90% of the limit' }
+  - name: Degraded
+    interval: 15s
+    input_series:
+      - series: 'bellwether_degraded{job="bellwether",instance="n1",reason="SLOW_DISKS"}'
+        values: '1x60'
+    alert_rule_test:
+      - { eval_time: 4m, alertname: BellwetherDegraded, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: BellwetherDegraded
+        exp_alerts:
+          - exp_labels: { severity: warning, job: bellwether, instance: 'n1', reason: SLOW_DISKS }
+            exp_annotations: { summary: 'n1 is degraded: SLOW_DISKS' }
   - name: ConsumerBehind
     interval: 15s
     input_series:

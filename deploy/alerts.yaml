@@ -135,11 +135,17 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is using {{ $value | humanizePercentage }} of its file descriptor limit'
       - alert: BellwetherStreamsNearLimit
-        expr: bellwether_streams > 900
+        expr: bellwether_streams{kind="watch"} > 900 or bellwether_streams > on (job, instance, kind) 0.9 * label_replace(bellwether_memory_limit_bytes, "kind", "$1", "budget", "(.+)") / 4096
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} has {{ $value }} open {{ $labels.kind }} streams, and the limit is 1000'
+          summary: '{{ $labels.instance }} has {{ $value }} open {{ $labels.kind }} streams, over 90% of the limit'
+      - alert: BellwetherDegraded
+        expr: bellwether_degraded == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} is degraded: {{ $labels.reason }}'
       - alert: BellwetherConsumerBehind
         expr: max by (job, group, topic) (bellwether_consumer_lag_seconds) > 600
         for: 10m
