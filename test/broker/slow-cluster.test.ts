@@ -62,6 +62,23 @@ it.each(Object.keys(CONDITIONS))('replaces a crashed leader in one election with
   ]);
 });
 
+it('stops reporting slow disks on an idle cluster', async () => {
+  cluster = await MiniCluster.start();
+  await createOrders(cluster);
+  for (const disk of cluster.disks.values()) disk.holdSyncs = true;
+  const produced = cluster.produce('n1', TOPIC, 'slow', 'all', 5_000);
+  await cluster.run(2_000);
+  for (const disk of cluster.disks.values()) {
+    disk.holdSyncs = false;
+    disk.releaseSyncs();
+  }
+  await cluster.answer(produced);
+  const degraded = () => cluster.members.filter(({ broker }) => broker.conditions.degradations.size > 0);
+  expect(degraded()).toHaveLength(3);
+  await cluster.run(21_000);
+  expect(degraded()).toHaveLength(0);
+});
+
 it('keeps a leader with a stalled disk while no other quorum exists', async () => {
   cluster = await MiniCluster.start();
   await createOrders(cluster);

@@ -14,6 +14,8 @@ import type { CorruptSegmentError } from '../../storage/format/corrupt-segment-e
 
 /** Idle timeout. The broker is considered idle if it writes nothing for this long. */
 const IDLE_AFTER_MS = 2_000;
+/** Time after which a write's latency is forgotten, so that one slow write does not mark an idle broker as slow. */
+const WRITE_LATENCY_VALID_MS = 10_000;
 /** Minimum event loop lag that extends election timers. Shorter lags are ignored. */
 const ELECTION_LAG_MS_MIN = 5;
 /** Maximum extension of an election timer due to event loop lag. */
@@ -76,7 +78,7 @@ export class Scheduler {
   #stopped = false;
   #timerMs = Infinity;
   #lastWriteMs = -Infinity;
-  #lastLatencyMs = 0;
+  #lastLatency = { ms: 0, atMs: 0 };
   #cancelTimer: (() => void) | undefined;
 
   constructor(clock: Clock, journal: SchedulerJournal, outbox: Outbox, events: SchedulerEvents) {
@@ -111,9 +113,10 @@ export class Scheduler {
     return this.#submitted[0]?.atMs ?? Infinity;
   }
 
-  /** Time from submission to durability of the last completed write. */
+  /** Time from submission to durability of the last completed write, or 0 if that write is no longer recent. */
   get lastWriteLatencyMs(): number {
-    return this.#lastLatencyMs;
+    const { ms, atMs } = this.#lastLatency;
+    return this.#clock.monotonicMs() - atMs < WRITE_LATENCY_VALID_MS ? ms : 0;
   }
 
   /** Whether the broker has written nothing for `IDLE_AFTER_MS`. */
@@ -249,7 +252,7 @@ export class Scheduler {
     let done = 0;
     for (const { journalSequence, groups, atMs } of this.#submitted) {
       if (journalSequence > sequence) break;
-      if (done === 0) this.#lastLatencyMs = nowMs - atMs;
+      if (done === 0) this.#lastLatency = { ms: nowMs - atMs, atMs: nowMs };
       for (const group of groups) {
         // Ignore writes of a replica that has been removed in the meantime.
         if (this.#groups.get(group.id) !== group) continue;
