@@ -63,7 +63,10 @@ export function createMonitors(
       budget: memory.budgets.journal,
       // A follower's report of the same stall arrives one round trip after this broker's write started.
       timeoutMs: () =>
-        Math.max(workload.wasHeavyLately ? LIMITS.loadedTimeoutMs : 0, 3 * conditions.typicalRoundTripMs),
+        Math.max(
+          workload.wasHeavyLately || workload.wasLaggingLately ? LIMITS.loadedTimeoutMs : 0,
+          3 * conditions.typicalRoundTripMs,
+        ),
       arePeerDisksFaster: (pendingMs) => conditions.arePeerDisksFaster(pendingMs),
     },
   );

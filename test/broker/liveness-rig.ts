@@ -11,7 +11,7 @@ export class Rig {
   readonly downs: { readonly atMs: number; readonly cause: string }[] = [];
   readonly renewals: number[] = [];
   readonly sent: number[] = [];
-  readonly workload = { wasHeavyLately: false };
+  readonly workload = { wasHeavyLately: false, wasLaggingLately: false };
   answers = true;
   otherAnswers = true;
   delayMs = 1;

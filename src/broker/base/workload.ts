@@ -20,6 +20,7 @@ export class Workload {
   readonly #clock: Clock;
   #heavyAtMs = -Infinity;
   #busyAtMs = -Infinity;
+  #laggingAtMs = -Infinity;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -37,6 +38,15 @@ export class Workload {
    */
   markBusy(): void {
     this.#busyAtMs = this.#clock.monotonicMs();
+  }
+
+  /** Records event loop lag or a request backlog. It extends the heartbeat timeout less than background load does. */
+  markLagging(): void {
+    this.#laggingAtMs = this.#clock.monotonicMs();
+  }
+
+  get wasLaggingLately(): boolean {
+    return this.#clock.monotonicMs() - this.#laggingAtMs < RECENT_LOAD_WINDOW_MS;
   }
 
   get isHeavy(): boolean {

@@ -168,7 +168,7 @@ export class ClusterConditions {
     this.#hadBacklog = hasBacklog();
     // Lag on a single peer does not count: that broker is slow, and must be replaced.
     const loadedPeers = live.filter(({ load }) => (load?.eventLoopLagMs ?? 0) > LOADED_LAG_MS).length;
-    if (isBacklogged || this.#lagMs > LOADED_LAG_MS || loadedPeers >= 2) workload.markBusy();
+    if (isBacklogged || this.#lagMs > LOADED_LAG_MS || loadedPeers >= 2) workload.markLagging();
 
     const diskMs = diskLatencyMs();
     if (diskMs > DEGRADED.diskMs && !this.arePeerDisksFaster(diskMs))

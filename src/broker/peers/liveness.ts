@@ -36,6 +36,8 @@ export const IDLE_HEARTBEAT_INTERVAL_MS = 100;
 const PROBE_TIMEOUT_MS = 100;
 /** Minimum heartbeat timeout while no other peer is heard either. */
 export const ISOLATED_TIMEOUT_MS = 1_000;
+/** Minimum heartbeat timeout while client load causes event loop lag. */
+const LAGGING_TIMEOUT_MS = 1_000;
 /** Ratio of the acknowledgement timeout to the heartbeat timeout. A rise in latency delays both directions. */
 const ACK_TIMEOUT_FACTOR = 2;
 /** A peer that is heard again this soon after being suspected was only delayed, and its timeout is raised. */
@@ -64,6 +66,7 @@ export interface LivenessEvents {
   linkReconnected(peer: BrokerId): void;
 }
 
+type RecentLoad = Pick<Workload, 'wasHeavyLately' | 'wasLaggingLately'>;
 type LivenessMetrics = Pick<BrokerMetrics, 'peerLosses' | 'peerRoundTrips'>;
 
 /** Heartbeat sequence numbers for one peer: the last sent and the last acknowledged. */
@@ -116,7 +119,7 @@ interface Probe {
 
 export class Liveness {
   readonly #clock: Clock;
-  readonly #workload: Pick<Workload, 'wasHeavyLately'>;
+  readonly #workload: RecentLoad;
   readonly #metrics: LivenessMetrics;
   readonly #events: LivenessEvents;
   readonly #bounds: FailureTimeouts;
@@ -130,7 +133,7 @@ export class Liveness {
 
   constructor(
     clock: Clock,
-    workload: Pick<Workload, 'wasHeavyLately'>,
+    workload: RecentLoad,
     metrics: LivenessMetrics,
     events: LivenessEvents,
     bounds: FailureTimeouts = FAILURE_TIMEOUTS_DEFAULT,
@@ -315,7 +318,9 @@ export class Liveness {
   /** Returns how long the peer may be silent while other peers are heard. */
   timeoutMs(peer: BrokerId): number {
     const adaptiveMs = this.#links.get(peer)?.timeout.ms ?? 0;
-    return this.#bounded(Math.max(adaptiveMs, this.#workload.wasHeavyLately ? LIMITS.loadedTimeoutMs : 0));
+    const { wasHeavyLately, wasLaggingLately } = this.#workload;
+    const lagMs = wasLaggingLately ? LAGGING_TIMEOUT_MS : 0;
+    return this.#bounded(Math.max(adaptiveMs, lagMs, wasHeavyLately ? LIMITS.loadedTimeoutMs : 0));
   }
 
   #bounded(timeoutMs: number): number {

@@ -7,13 +7,15 @@ const KIB = 1_024;
 const MIB = 1_024 * KIB;
 
 export const PRODUCE_LIMITS = {
-  /** Minimum size of the produce window. The maximum is the `produce` memory budget. */
+  /** Minimum size of the produce window. */
   windowBytesMin: 4 * MIB,
+  /** Maximum size of the produce window. The `produce` memory budget limits the real size of its batches. */
+  windowBytesMax: 2_048 * MIB,
   /**
    * Added to a batch's size in the window and in a stream's backlog. It represents the CPU time that every batch
    * needs, so that a window of small batches takes about as long to commit as a window of large batches.
    */
-  batchCostBytes: 8 * KIB,
+  batchCostBytes: 128 * KIB,
   /** Added to a batch's size in the `produce` memory budget, for the objects that track the request. */
   batchMemoryBytes: KIB,
   /** Uncommitted bytes above which a partition's writes wait, so that one more batch still fits in Raft's limit. */

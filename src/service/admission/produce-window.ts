@@ -65,10 +65,7 @@ export class ProduceWindow {
 
   constructor(broker: WindowBroker) {
     this.#broker = broker;
-    this.#window = new AdaptiveWindow(
-      PRODUCE_LIMITS.windowBytesMin,
-      broker.memory.budgets.produce.limitBytes,
-    );
+    this.#window = new AdaptiveWindow(PRODUCE_LIMITS.windowBytesMin, PRODUCE_LIMITS.windowBytesMax);
   }
 
   get isFull(): boolean {

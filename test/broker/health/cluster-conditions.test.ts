@@ -33,15 +33,15 @@ class Rig {
 
 it('treats sustained local lag as load, but not a single pause', () => {
   const rig = new Rig().beat(1, { lagMs: 5_000 }).beat(5);
-  expect(rig.workload.wasHeavyLately).toBe(false);
-  expect(rig.beat(10, { lagMs: 20 }).workload.wasHeavyLately).toBe(true);
+  expect(rig.workload.wasLaggingLately).toBe(false);
+  expect(rig.beat(10, { lagMs: 20 }).workload.wasLaggingLately).toBe(true);
 });
 
 it('treats lag on two peers as load, but not lag on one, which must be replaced', () => {
   const lagging = { ...HEALTHY, eventLoopLagMs: 40 };
   const rig = new Rig().beat(10, { n2: lagging });
-  expect(rig.workload.wasHeavyLately).toBe(false);
-  expect(rig.beat(1, { n2: lagging, n3: lagging }).workload.wasHeavyLately).toBe(true);
+  expect(rig.workload.wasLaggingLately).toBe(false);
+  expect(rig.beat(1, { n2: lagging, n3: lagging }).workload.wasLaggingLately).toBe(true);
 });
 
 it('declines to lead while its process is paused most of the time, unless the peers lag too', () => {

@@ -163,22 +163,20 @@ describe('Liveness', () => {
   });
 
   it.each([
-    [{ heartbeatMsMin: 900 }, false, 900],
-    [{}, true, LIMITS.loadedTimeoutMs],
-    [{ heartbeatMsMax: 400 }, true, 400],
-  ])(
-    'with bounds %o and heavy load %s, suspects a silent peer after %i ms',
-    (bounds, isLoaded, timeoutMs) => {
-      const rig = new Rig(bounds).connect();
-      rig.workload.wasHeavyLately = isLoaded;
-      rig.clock.advance(1_000);
-      rig.answers = false;
-      rig.clock.advance(timeoutMs - 2 * HEARTBEAT_INTERVAL_MS);
-      expect(rig.up).toBe(true);
-      rig.clock.advance(3 * HEARTBEAT_INTERVAL_MS);
-      expect(rig.up).toBe(false);
-    },
-  );
+    [{ heartbeatMsMin: 900 }, {}, 900],
+    [{}, { wasHeavyLately: true }, LIMITS.loadedTimeoutMs],
+    [{}, { wasLaggingLately: true }, 1_000],
+    [{ heartbeatMsMax: 400 }, { wasHeavyLately: true }, 400],
+  ])('with bounds %o and workload %o, suspects a silent peer after %i ms', (bounds, workload, timeoutMs) => {
+    const rig = new Rig(bounds).connect();
+    Object.assign(rig.workload, workload);
+    rig.clock.advance(1_000);
+    rig.answers = false;
+    rig.clock.advance(timeoutMs - 2 * HEARTBEAT_INTERVAL_MS);
+    expect(rig.up).toBe(true);
+    rig.clock.advance(3 * HEARTBEAT_INTERVAL_MS);
+    expect(rig.up).toBe(false);
+  });
 
   it('counts a link that carries only one way as down: what is heard of the peer does not matter', () => {
     const rig = new Rig().connect();
