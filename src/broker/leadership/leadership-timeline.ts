@@ -231,7 +231,7 @@ export class LeadershipTimeline {
     const own = causeOf(raft, previous, announced, why);
     if (own !== 'UNKNOWN') return { previous, why, cause: own };
     const past = previous && this.#pastSuspicions.get(previous.leader);
-    const inferred = inferredCause(this.#context.self, raft.term, previous, announced);
+    const inferred = inferredCause(this.#context.self, raft, previous, announced);
     return { previous, why, cause: this.#reportedCauses.get(id) ?? past?.cause ?? inferred };
   }
 
@@ -277,14 +277,16 @@ function causeOf(
 /** Infers the cause if neither this broker nor any voter observed the end of the previous leadership. */
 function inferredCause(
   self: BrokerId,
-  term: Term,
+  { role, term }: RaftGroup['raft'],
   previous: PreviousLeader | undefined,
   announced: PreviousLeader | undefined,
 ): LeadershipCause {
+  // No earlier term had an established leader. Only the winner concludes this, because a new replica knows no history.
+  if (previous === undefined) return role === 'leader' ? 'CREATED' : 'UNKNOWN';
   // This process has never heard from a leader. A new replica can restart before it has written anything.
-  if (announced === undefined) return previous === undefined ? 'UNKNOWN' : 'RESTARTED';
+  if (announced === undefined) return 'RESTARTED';
   // Without a transfer, a later term starts only after a quorum has granted pre-votes against the leader.
-  return previous?.leader === self && term > previous.term ? 'QUORUM_LOST' : 'UNKNOWN';
+  return previous.leader === self && term > previous.term ? 'QUORUM_LOST' : 'UNKNOWN';
 }
 
 /** Returns the leader with the highest term below `term`. */
