@@ -316,7 +316,8 @@ const brokerSchema = z
       context.addIssue({ code: 'custom', path: [advertise], message: `requires ${flagOf(listen)}` });
     }
     for (const [min, max] of TIMEOUT_BOUNDS) {
-      if (config[min] <= config[max]) continue;
+      // An invalid value is still a string here, and has already been reported.
+      if (![min, max].every((name) => Number.isInteger(config[name])) || config[min] <= config[max]) continue;
       const message = `must not exceed ${flagOf(max)}, which is ${String(config[max])}`;
       context.addIssue({ code: 'custom', path: [min], message });
     }

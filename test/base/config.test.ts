@@ -47,8 +47,9 @@ describe('the settings of a broker', () => {
       '--heartbeat-timeout-min-ms: must not exceed --heartbeat-timeout-max-ms, which is 5000',
     );
     expect(refusal({ diskTimeoutMaxMs: '1s' }).message).toMatch(
-      /^--disk-timeout-max-ms: must be a non-negative integer/,
+      /^--disk-timeout-max-ms: must be a non-negative integer[^\n;]*$/,
     );
+    expect(refusal({ diskTimeoutMinMs: '1s' }).message).not.toContain('must not exceed');
     expect(refusal({ memoryPoolBytes: '1000' }).message).toMatch(
       /^--memory-pool-bytes: must be from 268435456/,
     );
