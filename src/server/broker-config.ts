@@ -265,6 +265,12 @@ const featureLevelDelay = text
     `must be at most ${String(FEATURE_LEVEL_DELAY_MS_MAX)} (four weeks)`,
   );
 
+/** For brokers that share one event loop. Its lag is never counted as a peer's silence, so it needs no longer timeout. */
+export const EMBEDDED_FAILURE_TIMEOUTS: FailureTimeouts = {
+  ...FAILURE_TIMEOUTS_DEFAULT,
+  heartbeatMsLagging: 0,
+};
+
 const TIMEOUT_BOUNDS = [
   ['heartbeatTimeoutMinMs', 'heartbeatTimeoutMaxMs'],
   ['diskTimeoutMinMs', 'diskTimeoutMaxMs'],

@@ -6,7 +6,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { LeaderBalanceConfig } from '../server/broker-config.js';
+import { EMBEDDED_FAILURE_TIMEOUTS, type LeaderBalanceConfig } from '../server/broker-config.js';
 import { DEFAULT_CLUSTER_NAME } from '../base/config.js';
 import type { BellwetherError } from '../errors/bellwether-error.js';
 import {
@@ -238,6 +238,7 @@ function bindOne(
   const log = options.log ?? ((): void => undefined);
   return bindBroker({
     config: {
+      failureTimeouts: EMBEDDED_FAILURE_TIMEOUTS,
       id,
       cluster: DEFAULT_CLUSTER_NAME,
       ...(options.console !== undefined && {

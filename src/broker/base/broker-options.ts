@@ -176,6 +176,8 @@ export interface FailureTimeouts {
   readonly heartbeatMsMin: number;
   /** Silence after which a peer is always suspected, even if the whole cluster is slow. */
   readonly heartbeatMsMax: number;
+  /** Minimum heartbeat timeout while client load causes event loop lag. Defaults to 1 s. */
+  readonly heartbeatMsLagging?: number;
   /** Shortest disk stall after which this broker resigns its leaderships. */
   readonly diskMsMin: number;
   /** Disk stall after which this broker always resigns, even if its peers' disks are no faster. */

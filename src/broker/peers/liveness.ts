@@ -36,7 +36,7 @@ export const IDLE_HEARTBEAT_INTERVAL_MS = 100;
 const PROBE_TIMEOUT_MS = 100;
 /** Minimum heartbeat timeout while no other peer is heard either. */
 export const ISOLATED_TIMEOUT_MS = 1_000;
-/** Minimum heartbeat timeout while client load causes event loop lag. */
+/** Default minimum heartbeat timeout while client load causes event loop lag. */
 const LAGGING_TIMEOUT_MS = 1_000;
 /** Ratio of the acknowledgement timeout to the heartbeat timeout. A rise in latency delays both directions. */
 const ACK_TIMEOUT_FACTOR = 2;
@@ -319,7 +319,7 @@ export class Liveness {
   timeoutMs(peer: BrokerId): number {
     const adaptiveMs = this.#links.get(peer)?.timeout.ms ?? 0;
     const { wasHeavyLately, wasLaggingLately } = this.#workload;
-    const lagMs = wasLaggingLately ? LAGGING_TIMEOUT_MS : 0;
+    const lagMs = wasLaggingLately ? (this.#bounds.heartbeatMsLagging ?? LAGGING_TIMEOUT_MS) : 0;
     return this.#bounded(Math.max(adaptiveMs, lagMs, wasHeavyLately ? LIMITS.loadedTimeoutMs : 0));
   }
 

@@ -166,6 +166,7 @@ describe('Liveness', () => {
     [{ heartbeatMsMin: 900 }, {}, 900],
     [{}, { wasHeavyLately: true }, LIMITS.loadedTimeoutMs],
     [{}, { wasLaggingLately: true }, 1_000],
+    [{ heartbeatMsMin: 400, heartbeatMsLagging: 0 }, { wasLaggingLately: true }, 400],
     [{ heartbeatMsMax: 400 }, { wasHeavyLately: true }, 400],
   ])('with bounds %o and workload %o, suspects a silent peer after %i ms', (bounds, workload, timeoutMs) => {
     const rig = new Rig(bounds).connect();
