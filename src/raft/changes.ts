@@ -36,7 +36,9 @@ export function proposeMembership(state: RaftState, next: Membership): ChangeRes
   if (leadership === undefined) return { ok: false, reason: 'notLeader' };
   checkSingleServerChange(state, next);
   const pending = log.newestMembership.index > log.commitIndex;
-  const settled = !pending && log.commitIndex >= leadership.termStart;
+  // An initial leader appends no no-op, so its first entry, if it has one, is the first of its term.
+  const firstOfTerm = Math.max(leadership.termStart, Math.min(1, log.lastIndex));
+  const settled = !pending && log.commitIndex >= firstOfTerm;
   if (!settled) return { ok: false, reason: 'changePending' };
   if (leadership.transfer !== undefined) return { ok: false, reason: 'transferring' };
   if (!canReachQuorumOf(state, next.voters)) return { ok: false, reason: 'notEnoughReplicas' };

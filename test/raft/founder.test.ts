@@ -40,6 +40,17 @@ describe('a founder', () => {
     expect([follower.leader, follower.deadlineMs]).toEqual(['n1', Infinity]);
   });
 
+  it('changes the membership only after its first entry is committed (I11)', () => {
+    const cluster = new Cluster({ founded: true });
+    cluster.heal();
+    cluster.advance(0);
+    const next = { voters: ['n1', 'n2'], learners: [] };
+    cluster.propose('n1', 'the first');
+    expect(cluster.changeMembership('n1', next)).toEqual({ ok: false, reason: 'changePending' });
+    cluster.settle();
+    expect(cluster.changeMembership('n1', next)).toMatchObject({ ok: true, index: 2 });
+  });
+
   it('leads only once its own vote is on its disk', () => {
     const cluster = new Cluster({ founded: true });
     cluster.holdSyncs('n1');
