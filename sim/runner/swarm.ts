@@ -223,6 +223,11 @@ class Run {
 
   /** Waits until every Raft group has converged (L1, I20), then compares its replicas (L2). */
   async #converge(): Promise<void> {
+    await this.#awaitConvergence();
+    for (const group of this.#groups()) await this.#checkEqual(group);
+  }
+
+  async #awaitConvergence(): Promise<void> {
     let sinceEvents = 0;
     await this.world.run(CONVERGENCE_MS_MAX, () => {
       sinceEvents += 1;
@@ -233,7 +238,6 @@ class Run {
       const colon = reason.indexOf(':');
       throw new Violation(reason.slice(0, colon), reason.slice(colon + 2));
     }
-    for (const group of this.#groups()) await this.#checkEqual(group);
   }
 
   /**
@@ -254,6 +258,8 @@ class Run {
       } catch (error) {
         if (!(error instanceof CorruptSegmentError) || repairs === REPAIRS_MAX) throw error;
         await this.world.run(REPAIR_MS);
+        // A leader change during the repair appends an entry, so the replicas must converge again.
+        if (this.#convergenceFailure() !== undefined) await this.#awaitConvergence();
       }
     }
   }
