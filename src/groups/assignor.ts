@@ -5,7 +5,10 @@ export interface Subscriber {
   readonly topics: readonly string[];
 }
 
-/** What each member gets, by topic and number; each partition goes to whoever of those that want it has fewest. */
+/**
+ * Returns each member's partitions, in the order of `partitions`. Each partition is assigned to the subscribed member
+ * that has the fewest partitions.
+ */
 export function assign<Partition extends { readonly topic: string }>(
   members: readonly Subscriber[],
   partitions: readonly Partition[],

@@ -19,7 +19,7 @@ import {
   type WindowUser,
 } from './produce-window.js';
 
-export type QueueBroker = WindowBroker & Pick<Broker, 'tasks'>;
+export type QueueBroker = WindowBroker & Pick<Broker, 'memory' | 'tasks'>;
 
 /** Receives the queue's decision about one batch. The methods must not throw. */
 export interface Applicant {

@@ -12,7 +12,7 @@ import type { RaftGroup } from '../../broker/multiraft/raft-group.js';
 import type { Term } from '../../raft/types.js';
 import { costOf, PRODUCE_LIMITS } from './produce-limits.js';
 
-export type WindowBroker = Pick<Broker, 'clock' | 'cluster' | 'conditions' | 'memory' | 'raftGroup'>;
+export type WindowBroker = Pick<Broker, 'clock' | 'cluster' | 'conditions' | 'raftGroup'>;
 
 export interface PartitionBatch {
   readonly topic: string;
