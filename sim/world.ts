@@ -375,6 +375,8 @@ export class World {
     this.trace.line(() => `${machine.id} loses its disk`);
     machine.disk = this.#newDisk();
     machine.lost = 'wiped';
+    // A broker whose bootstrap list names only itself would create a second cluster, so it must use --join.
+    if (this.initialBrokers.length === 1) machine.joins = true;
     this.observer.lost(machine.id);
   }
 

@@ -347,10 +347,15 @@ export class GroupLoad {
       await this.#pause(MOVE_MS);
       const slot = random.pick(this.#slots);
       const { group, brokers } = slot;
-      await tryCall(slot, random.pick(brokers), async (service, caller, options) => {
-        const { topic, partition } = await service.findGroup(caller, { group }, options);
-        return service.transferLeadership(caller, { topic, partition }, options);
-      });
+      const via = random.pick(brokers);
+      const shard = await tryCall(slot, via, (service, caller, options) =>
+        service.findGroup(caller, { group }, options),
+      );
+      if (shard === undefined) continue;
+      const { topic, partition } = shard;
+      await tryCall(slot, via, (service, caller, options) =>
+        service.transferLeadership(caller, { topic, partition }, options),
+      );
     }
   }
 }

@@ -15,6 +15,7 @@ export function onAppend(state: RaftState, nowMs: number, append: Append): void 
   checkOneLeader(state, append);
   checkLeaderCompleteness(state.log, append);
   becomeFollower(state, nowMs, append.term, append.from);
+  if (append.leaderCommit > state.leaderCommitSeen) state.leaderCommitSeen = append.leaderCommit;
   // An append request that starts before the snapshot index is stale. The snapshot covers only committed entries,
   // so the log matches the leader's log up to the snapshot index.
   const late = append.prevLogIndex < state.log.baseIndex;

@@ -3,7 +3,7 @@
 import type { RaftConfig } from './config.js';
 import type { RaftLog } from './log.js';
 import type { RaftState } from './state.js';
-import { asTerm, type BrokerId, type Term } from './types.js';
+import { asLogIndex, asTerm, type BrokerId, type Term } from './types.js';
 
 interface Vote {
   readonly term: Term;
@@ -25,6 +25,7 @@ export function initialState(config: RaftConfig, log: RaftLog, hardState: Vote):
     isFirstTerm,
     leader: undefined,
     endedTerm: asTerm(0),
+    leaderCommitSeen: asLogIndex(0),
     alive: new Set(),
     electionDeadlineMs: Infinity,
     awaited: undefined,

@@ -107,6 +107,11 @@ export class Raft {
     return this.#state.log.newestMembership;
   }
 
+  /** Highest commit index that a leader has sent to this replica since startup, or 0. */
+  get leaderCommitSeen(): LogIndex {
+    return this.#state.leaderCommitSeen;
+  }
+
   /** Log index of the active membership, or 0 for the initial membership. */
   get membershipIndex(): LogIndex {
     return this.#state.log.membershipIndex;

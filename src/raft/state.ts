@@ -114,6 +114,8 @@ export interface RaftState {
    * not prove that the sender is still the leader.
    */
   endedTerm: Term;
+  /** Highest commit index that a leader has sent since startup, even in a rejected append. 0 if none. */
+  leaderCommitSeen: LogIndex;
   /** Other brokers whose links are up, including brokers that are not members of the group. */
   readonly alive: Set<BrokerId>;
   /**

@@ -121,6 +121,37 @@ describe('a disk that is lost without a word', () => {
   });
 });
 
+it('a cluster ignores its first broker when that broker bootstraps again on an empty disk', async () => {
+  cluster.close();
+  cluster = await MiniCluster.start(['n1']);
+  for (const id of ['n2', 'n3']) {
+    await cluster.answer(
+      ask(cluster.at('n1').broker, TIMEOUT_MS).addBroker({ broker: id, peerAddress: `${id}:2` }),
+    );
+    cluster.replaceDisk(id);
+    await cluster.boot(id, []);
+    await cluster.until(() => state('n1').clusterMembership.voters.includes(id));
+  }
+  await cluster.createTopic('n1', { topic: 't', replicationFactor: 3 });
+  await cluster.produced(await cluster.elected('t'), 't', 'a');
+  cluster.crash('n1');
+  cluster.replaceDisk('n1');
+  await cluster.boot('n1', ['n1']);
+  await cluster.run(5_000);
+  expect(state('n1').clusterId).not.toBe(state('n2').clusterId);
+  expect(state('n1').topics.has('t')).toBe(false);
+  expect(cluster.at('n2').broker.isAlive('n1')).toBe(false);
+  const leader = ['n2', 'n3'].find((id) => id === controller(id)) ?? expect.unreachable();
+  await cluster.createTopic(leader, { topic: 'u', replicationFactor: 1 });
+  expect(
+    await cluster.values(
+      cluster.at(leader).broker.table.leaderOf(state(leader).partition('t', 0).group).leader,
+      't',
+    ),
+  ).toEqual(['a']);
+  expect([...cluster.at('n2').fatal, ...cluster.at('n3').fatal]).toEqual([]);
+});
+
 describe('a broker that joins', () => {
   it('votes in group 0 and takes replicas, and goes again', async () => {
     await cluster.answer(

@@ -216,11 +216,15 @@ export class Partitions {
   }
 
   /**
-   * Returns whether the Raft log contains a membership that includes this replica and is newer than the cluster
-   * metadata. A quorum may depend on such a replica. The replica must be retained until a later membership is
+   * Returns whether this replica belongs to a membership that is newer than the cluster metadata. A quorum or the
+   * leader's match index may depend on such a replica. The replica must be retained until a later membership is
    * reported to the controller.
    */
   #isInNewerMembership({ assignment, group }: PartitionHost): boolean {
+    // A leader stops replicating to a removed replica when it commits the removal. An append with that commit index
+    // therefore means that the replica was added again, even if the entry that added it has not arrived.
+    const { leaderCommitSeen } = group.raft;
+    if (leaderCommitSeen > 0 && leaderCommitSeen >= assignment.membership.index) return true;
     const { index, membership } = group.raft.newestMembership;
     if (index <= assignment.membership.index) return false;
     return [...membership.voters, ...membership.learners].includes(this.#context.self);

@@ -6,6 +6,7 @@ import { Workload } from '../../../src/broker/base/workload.js';
 import { ClusterState } from '../../../src/cluster/cluster-state.js';
 import type { ClusterCommand } from '../../../src/cluster/commands.js';
 import { asLogIndex, type RaftGroupId } from '../../../src/raft/types.js';
+import { append } from '../../raft/make.js';
 import { ManualClock } from '../manual-clock.js';
 import { Replica } from '../replica.js';
 
@@ -13,9 +14,11 @@ function registration(id: string, incarnation: string): ClusterCommand {
   return { kind: 'registerBroker', id, incarnation, address: `${id}:1`, peerAddress: `${id}:2`, rack: '' };
 }
 
-it('a replaced disk keeps no replica by a metadata that tells of the disk before it (B12)', () => {
+/** The replicas of broker n3, whose data directory has the incarnation `new`. */
+function rig() {
   const state = new ClusterState();
   const created: RaftGroupId[] = [];
+  const replicas = new Map<RaftGroupId, Replica>();
   const clock = new ManualClock();
   const partitions = new Partitions({
     self: 'n3',
@@ -30,15 +33,22 @@ it('a replaced disk keeps no replica by a metadata that tells of the disk before
     notLeaderError: (_group, subject) => noLeader(subject),
     createGroup: (group, _spec, machine) => {
       created.push(group);
-      return new Replica({ group, machine }).host;
+      const replica = new Replica({ id: 'n3', group, machine });
+      replicas.set(group, replica.start());
+      return replica.host;
     },
-    dropGroup: () => undefined,
+    dropGroup: (group) => void replicas.delete(group),
   });
   const apply = (command: ClusterCommand): void => {
     const { result, changes } = state.apply(command);
     expect(result).toEqual({ ok: true });
     partitions.metadataChanged(changes);
   };
+  return { state, created, replicas, partitions, apply };
+}
+
+it('a replaced disk keeps no replica by a metadata that tells of the disk before it (B12)', () => {
+  const { state, created, partitions, apply } = rig();
   for (const id of ['n1', 'n2']) apply(registration(id, id));
   apply(registration('n3', 'old'));
   const assignments = [['n1', 'n2', 'n3']];
@@ -53,3 +63,28 @@ it('a replaced disk keeps no replica by a metadata that tells of the disk before
   apply(registration('n3', 'new'));
   expect(created).toEqual([group]);
 });
+
+it.each([
+  { leaderCommit: 75, isKept: false },
+  { leaderCommit: 77, isKept: true },
+])(
+  'a removal at index 76 after an append with commit index $leaderCommit keeps the replica: $isKept',
+  (each) => {
+    const { state, replicas, apply } = rig();
+    for (const id of ['n1', 'n2']) apply(registration(id, id));
+    apply(registration('n3', 'new'));
+    apply({ kind: 'createTopic', topic: 't', replicationFactor: 3, assignments: [['n1', 'n2', 'n3']] });
+    const { group } = state.partition('t', 0) ?? expect.unreachable();
+    const { raft } = replicas.get(group) ?? expect.unreachable();
+    const commit = each.leaderCommit;
+    raft.step(0, append({ to: 'n3', term: 2, prev: [commit, 2], commit }));
+    const report = (index: number, learners: string[]): void =>
+      apply({ kind: 'membershipChanged', group, index: asLogIndex(index), voters: ['n1', 'n2'], learners });
+    apply({ kind: 'reassignPartition', topic: 't', partition: 0, replicas: ['n1', 'n2'] });
+    report(76, []);
+    expect(replicas.has(group)).toBe(each.isKept);
+    report(77, ['n3']);
+    report(78, []);
+    expect(replicas.has(group)).toBe(false);
+  },
+);
