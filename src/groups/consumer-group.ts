@@ -34,6 +34,8 @@ export class ConsumerGroup implements LoadedGroup, AssignmentState {
   #isTargetStale = false;
   #wasStreamOnly = false;
   #lastWrite = Promise.resolve(true);
+  /** The latest write that has completed. */
+  #committedWrite = this.#lastWrite;
   #isClosed = false;
 
   constructor(ports: GroupPorts) {
@@ -199,13 +201,15 @@ export class ConsumerGroup implements LoadedGroup, AssignmentState {
     const changed = [...this.#changed];
     this.#changed.clear();
     const isPresent = (member: ConsumerMember): boolean => this.#members.get(member.id) === member;
-    this.#lastWrite = this.ports.store({
+    const write = this.ports.store({
       header: this.#header,
       replacesAll: false,
       removed: changed.filter((member) => !isPresent(member)).map(({ id }) => id),
       members: changed.filter(isPresent).map((member) => member.toStored()),
     });
-    return this.#lastWrite;
+    this.#lastWrite = write;
+    void write.then(() => (this.#committedWrite = write));
+    return write;
   }
 
   /** Removes the member unless the timer is restarted or cancelled within the session timeout. */
@@ -267,11 +271,30 @@ export class ConsumerGroup implements LoadedGroup, AssignmentState {
     return { type: 'consumer', epoch: this.#epoch, ...protocol, leader: '', isStable: true };
   }
 
+  /**
+   * The member's response waits until the current changes are committed, so the delay starts only then. Otherwise a
+   * slow disk would use up the member's time limit.
+   */
   #removeAfter(member: ConsumerMember, delayMs: number): () => void {
-    return this.ports.clock.schedule(delayMs, () => {
-      this.remove(member);
-      void this.store();
+    const start = (): (() => void) =>
+      this.ports.clock.schedule(delayMs, () => {
+        this.remove(member);
+        void this.store();
+      });
+    let cancel = start();
+    let isCancelled = false;
+    // The caller stores its changes later in the same task.
+    void Promise.resolve().then(() => {
+      if (this.#committedWrite === this.#lastWrite) return;
+      cancel();
+      void this.#lastWrite.then(() => {
+        if (!isCancelled) cancel = start();
+      });
     });
+    return () => {
+      isCancelled = true;
+      cancel();
+    };
   }
 
   #invalidateTarget(): void {

@@ -64,6 +64,20 @@ const commitOf = (memberId: string, epoch: number, partition: number): string =>
   shard.commitOffset({ type: 'member', memberId, epoch }, partition);
 
 describe('a Kafka member', () => {
+  it('has a full session timeout after a slow write has delayed its response', async () => {
+    shard.isPaused = true;
+    const joined = join('a');
+    await settled();
+    await pass(2 * SESSION_MS);
+    shard.isPaused = false;
+    shard.commit();
+    expect(await joined).toEqual([1, ALL]);
+    await pass(SESSION_MS - 1);
+    expect(group.memberCount).toBe(1);
+    await pass(1);
+    expect(group.memberCount).toBe(0);
+  });
+
   it('gets a partition only after its owner has reported the release', async () => {
     await revoking();
     expect(await beat('a', 1)).toEqual([1, [2, 3]]);
