@@ -39,11 +39,16 @@ import type {
 /** Maximum bytes of entries in one response to a peer that is repairing a segment. */
 const REPAIR_RESPONSE_BYTES_MAX = 1_048_576;
 
+/** How long a broker with an empty data directory waits for any peer to accept it after a peer has rejected its disk. */
+const DISK_REJECTED_MS_MAX = 5_000;
+
 const EMPTY = new Uint8Array(0);
 
 export class PeerHandler implements PeerEvents {
   readonly #broker: Broker;
   readonly #rejectedBy = new Set<BrokerId>();
+  /** Time of the first OTHER_DISK rejection since a peer last accepted this broker. */
+  #diskRejectedSinceMs: number | undefined;
   #lastWaitLogMs = -Infinity;
 
   constructor(broker: Broker) {
@@ -82,6 +87,7 @@ export class PeerHandler implements PeerEvents {
 
   dataStreamOpened(peer: BrokerId): void {
     this.#rejectedBy.delete(peer);
+    this.#diskRejectedSinceMs = undefined;
     this.#broker.liveness.dataStream(peer, true);
   }
 
@@ -138,11 +144,26 @@ export class PeerHandler implements PeerEvents {
     // Fail as soon as one peer reports a duplicate broker ID. The other peers may be down now, and could accept
     // this duplicate process after the original process exits.
     const isDuplicate = metadata['refusal'] === 'RUNS_ELSEWHERE';
-    if (isDuplicate || rejecting.length * 2 > peers.ids.length) {
-      const who = isDuplicate ? `${peer} rejected this process` : `a majority of peers rejected broker ${id}`;
+    const isMajority = rejecting.length * 2 > peers.ids.length;
+    if (isDuplicate || isMajority || (metadata['refusal'] === 'OTHER_DISK' && this.#isDiskRejected())) {
+      const who =
+        isMajority && !isDuplicate
+          ? `a majority of peers rejected broker ${id}`
+          : `${peer} rejected this process`;
       const text = `${who}: ${message}; ${this.#remedyFor(metadata['refusal'])}`;
       this.#broker.fail(new BellwetherError('CLUSTER_MISMATCH', text, { metadata: { ...metadata } }));
     }
+  }
+
+  /**
+   * Records an OTHER_DISK rejection, and returns whether it is final. A broker without metadata knows its peers only
+   * from `--peers`. If half of those were removed since, a majority can never reject it.
+   */
+  #isDiskRejected(): boolean {
+    const { clock, cluster, peers, liveness } = this.#broker;
+    if (cluster.state.clusterId !== '' || peers.ids.some((peer) => liveness.isUp(peer))) return false;
+    this.#diskRejectedSinceMs ??= clock.monotonicMs();
+    return clock.monotonicMs() - this.#diskRejectedSinceMs >= DISK_REJECTED_MS_MAX;
   }
 
   /**

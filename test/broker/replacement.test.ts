@@ -119,6 +119,16 @@ describe('a disk that is lost without a word', () => {
     expect(statusOf('n4', 'n1')).toBe('ACTIVE');
     expect(cluster.at('n4').fatal.map(({ reason }) => reason)).toEqual(['CLUSTER_MISMATCH']);
   });
+
+  it('is rejected even if most of its configured peers are gone', async () => {
+    for (const id of ['n2', 'n3', 'n4']) cluster.crash(id);
+    cluster.replaceDisk('n4');
+    const { fatal } = await cluster.boot('n4');
+    await cluster.run(4_000);
+    expect(fatal).toEqual([]);
+    await cluster.run(3_000);
+    expect(fatal.map(({ message }) => message)).toEqual([expect.stringContaining('broker replace n4')]);
+  });
 });
 
 it('a cluster ignores its first broker when that broker bootstraps again on an empty disk', async () => {
