@@ -13,6 +13,7 @@ import { readWithSharedBuffer } from '../net/socket-reads.js';
 import { METADATA, PRODUCE } from './protocol/apis.js';
 import type { ConnectionMemory } from './net/connection-memory.js';
 import { ConnectionWrites } from './net/connection-writes.js';
+import { FetchSessions } from './net/fetch-sessions.js';
 import { FrameReader } from './net/frame-reader.js';
 import type { ClientConnection, RequestContext } from './handlers/handler.js';
 import { encodeResponse, decodeRequestBody, readRawSaslToken, readRequest, type Request } from './message.js';
@@ -97,6 +98,7 @@ export class Connection {
       sendsRawSaslTokens: false,
       isPrivate: socket instanceof TLSSocket || LOOPBACK.test(socket.remoteAddress ?? ''),
       writes,
+      fetchSessions: new FetchSessions(),
       software: { name: '', version: '' },
       leaderWaitFromMs: 0,
       end,
@@ -120,6 +122,7 @@ export class Connection {
       this.#closed.abort();
       this.#interrupt.abort();
       writes.lost();
+      client.fetchSessions.close();
       host.memory.release(this);
       host.onClosed();
     });

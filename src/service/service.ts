@@ -33,7 +33,7 @@ import {
 } from './call/advertised-listeners.js';
 import { openProduceStream } from './records/produce-stream.js';
 import { type Rule, AUTHORIZATION_RULES } from './call/authorization-rules.js';
-import { deleteRecords, fetch, initProducer, listOffset, produce } from './records/records.js';
+import { deleteRecords, endOfEpoch, fetch, initProducer, listOffset, produce } from './records/records.js';
 import { fetchPartitions } from './records/fetch-partitions.js';
 import { describeGroupLag, listGroups } from './groups/group-list.js';
 import {
@@ -77,6 +77,7 @@ const OPERATIONS = {
   fetchPartitions,
   consume,
   listOffset,
+  endOfEpoch,
   deleteRecords,
   commitOffsets,
   deleteOffsets,

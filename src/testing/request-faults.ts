@@ -174,7 +174,7 @@ function fetchOperations(service: Service, injector: Injector): Partial<Service>
     },
     async fetchPartitions(caller, request, options) {
       const fetched = await service.fetchPartitions(caller, request, options);
-      const withRecords = request.partitions.filter((_, index) => {
+      const withRecords = fetched.partitions.filter((_, index) => {
         const outcome = fetched.outcomes[index];
         return outcome !== undefined && 'batches' in outcome && outcome.batches.length > 0;
       });

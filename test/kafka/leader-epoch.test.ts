@@ -31,7 +31,10 @@ it('OffsetForLeaderEpoch confirms a position from before a leader change, and on
     return found;
   }, EVENTUALLY);
   expect(await ask(leader, old.term, { currentLeaderEpoch: term })).toEqual([0, old.term, 2]);
-  expect(await ask(leader, term)).toEqual([0, term, 2]);
+  await producer.send('orders', { value: 'c' });
+  expect(await ask(leader, old.term)).toEqual([0, old.term, 2]);
+  expect(await ask(leader, 0)).toEqual([0, 0, 0]);
+  expect(await ask(leader, term)).toEqual([0, term, 3]);
   for (const unknown of [-1, term + 1]) expect(await ask(leader, unknown)).toEqual([0, -1, -1]);
   const follower = cluster.brokers.find(({ id }) => id !== leader && id !== old.leader)!;
   expect([
@@ -39,10 +42,12 @@ it('OffsetForLeaderEpoch confirms a position from before a leader change, and on
     await ask(leader, old.term, { currentLeaderEpoch: term + 1 }),
     await ask(leader, old.term, { partition: 1 }),
     await ask(follower.id, old.term),
+    await ask(follower.id, old.term, { currentLeaderEpoch: old.term }),
   ]).toEqual([
     [KAFKA_ERROR.FENCED_LEADER_EPOCH, -1, -1],
     [KAFKA_ERROR.UNKNOWN_LEADER_EPOCH, -1, -1],
     [KAFKA_ERROR.UNKNOWN_TOPIC_OR_PARTITION, -1, -1],
     [KAFKA_ERROR.NOT_LEADER_OR_FOLLOWER, -1, -1],
+    [KAFKA_ERROR.FENCED_LEADER_EPOCH, -1, -1],
   ]);
 });

@@ -404,6 +404,11 @@ export class PartitionHost implements StateMachine {
     return this.#polls.add(asOffset(offset), woken);
   }
 
+  /** Like `onReached`, but the callback runs each time that the high watermark advances. */
+  onChanged(woken: () => void): () => void {
+    return this.#polls.add(asOffset(0), woken);
+  }
+
   /**
    * @throws BellwetherError OFFSET_OUT_OF_RANGE if `offset` is below the log start offset. The leader also throws
    * this error if `offset` is above the log end offset.

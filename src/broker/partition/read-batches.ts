@@ -13,6 +13,7 @@ import { asOffset, type Offset } from '../../records/offset.js';
 import type { GroupLog } from '../../storage/raft-log/group-log.js';
 import type { Decompress } from '../base/broker-options.js';
 import { isUnreadableBatch } from '../base/errors.js';
+import type { RaftGroup } from '../multiraft/raft-group.js';
 
 /**
  * Number of bytes to read at a time in a timestamp search. One read usually covers the range between two adjacent
@@ -38,6 +39,36 @@ export interface BatchRange {
 export async function readBatches(log: GroupLog, range: BatchRange): Promise<Uint8Array[]> {
   const { first, offset } = range;
   return readFrom(log, await log.locate(first, { offset }), range);
+}
+
+export interface EpochEnd {
+  /** The highest leader epoch in the log that does not exceed the requested one. */
+  readonly epoch: number;
+  /** Offset of the first record in a later epoch, or the high watermark if there is none. */
+  readonly endOffset: Offset;
+}
+
+/** Finds the end of a leader epoch (Raft term) in the committed log. */
+export async function readEpochEnd(
+  { log, appliedIndex: last }: Pick<RaftGroup, 'log' | 'appliedIndex'>,
+  partition: PartitionLog,
+  requested: number,
+): Promise<EpochEnd> {
+  // Binary search for the first entry of a later term.
+  let [first, end]: [number, number] = [log.firstIndex, last + 1];
+  while (first < end) {
+    const middle = Math.floor((first + end) / 2);
+    if (log.termAt(asLogIndex(middle)) > requested) end = middle;
+    else first = middle + 1;
+  }
+  const epoch = first > log.firstIndex ? log.termAt(asLogIndex(first - 1)) : requested;
+  const range = { first: asLogIndex(first), last, offset: asOffset(0), bytesMax: SEARCH_BYTES };
+  const [batch] = await readFrom(log, range.first, range);
+  if (batch === undefined) return { epoch, endOffset: partition.highWatermark };
+  return {
+    epoch,
+    endOffset: asOffset(Math.max(readBatchHeader(batch).baseOffset, partition.logStartOffset)),
+  };
 }
 
 /** The timestamp to search for, and the decompressor for compressed batches. */

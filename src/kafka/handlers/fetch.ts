@@ -1,11 +1,12 @@
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { FetchOutcome } from '../../service/records/fetch-partitions.js';
+import { FINAL_EPOCH, NO_SESSION } from '../net/fetch-sessions.js';
 import { FETCH } from '../protocol/apis.js';
 import { leaderHints, NO_BROKER } from './endpoints.js';
 import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
 import type { ValueOf } from '../protocol/schema.js';
 import { serve } from './handler.js';
-import { CHUNK_ELEMENTS, distinct, flattenPartitions, mapInSlices } from './slices.js';
+import { CHUNK_ELEMENTS, flattenPartitions, mapInSlices } from './slices.js';
 
 /**
  * Maximum record bytes in a Fetch response, regardless of the client's limit. The first batch is returned even if
@@ -18,40 +19,38 @@ const NO_LEADER_EPOCH = -1;
 
 type PartitionResponse = ValueOf<typeof FETCH.response>['responses'][number]['partitions'][number];
 
-/**
- * Handles Fetch for the partitions that this broker leads. Incremental fetch sessions are not supported, so every
- * request lists all of its partitions. A request with a session ID fails with FETCH_SESSION_ID_NOT_FOUND, which
- * makes the client send a full fetch request.
- */
+/** Handles full and incremental (KIP-227) fetches for the partitions that this broker leads. */
 export const fetch = serve(FETCH, async (request, context) => {
-  const { service, caller, interrupted: signal, onDelivered } = context;
-  if (request.sessionId !== 0) {
-    return { errorCode: KAFKA_ERROR.FETCH_SESSION_ID_NOT_FOUND, sessionId: 0, responses: [] };
-  }
+  const { service, caller, connection, version, interrupted: signal, onDelivered } = context;
+  const session = connection.fetchSessions.begin(
+    request.sessionId,
+    version < 7 ? FINAL_EPOCH : request.sessionEpoch,
+  );
+  if (typeof session === 'number') return { errorCode: session, sessionId: NO_SESSION, responses: [] };
   const listed = await flattenPartitions(context, request.topics, (source, wanted) => {
     const { partition, fetchOffset: offset, partitionMaxBytes: bytesMax, currentLeaderEpoch } = wanted;
-    const term =
-      context.version < 9 || currentLeaderEpoch === NO_LEADER_EPOCH ? undefined : currentLeaderEpoch;
+    const term = version < 9 || currentLeaderEpoch === NO_LEADER_EPOCH ? undefined : currentLeaderEpoch;
     return { topic: source.topic, topicId: source.topicId, partition, offset, bytesMax, term };
   });
-  const isLarge = listed.length > CHUNK_ELEMENTS;
-  // A waiting fetch checks all of its partitions in one step, so a large request must not repeat a partition.
-  const partitions = isLarge
-    ? await distinct(
-        context,
-        listed,
-        ({ topic, topicId, partition }) => `${topic}/${topicId}/${String(partition)}`,
-      )
-    : listed;
-  const { minBytes: bytesMin, maxWaitMs: waitMs } = request;
+  const incremental = session.isIncremental
+    ? {
+        forgotten: await flattenPartitions(
+          context,
+          request.forgottenTopicsData,
+          ({ topic, topicId }, partition) => ({ topic, topicId, partition }),
+        ),
+      }
+    : undefined;
+  const { minBytes: bytesMin } = request;
   const bytesMax = Math.min(request.maxBytes, RESPONSE_BYTES_MAX);
-  const isIdentified = context.connection.software.name !== '';
-  const waitMsMax =
-    partitions.length === 0 ? 0 : isIdentified ? WAIT_MS_MAX : UNIDENTIFIED_CLIENT_WAIT_MS_MAX;
-  const { outcomes, throttleMs: throttleTimeMs } = await service.fetchPartitions(
+  const waitMsMax = connection.software.name === '' ? UNIDENTIFIED_CLIENT_WAIT_MS_MAX : WAIT_MS_MAX;
+  const waitMs = Math.max(0, bytesMin > 1 ? request.maxWaitMs : Math.min(request.maxWaitMs, waitMsMax));
+  // The connection may have closed while the request was being decoded.
+  if (context.signal.aborted) session.set.close();
+  const { partitions, outcomes, throttleMs } = await service.fetchPartitions(
     caller,
-    { partitions, bytesMin, bytesMax, waitMs: Math.min(waitMs, waitMsMax) },
-    { timeoutMs: TIMEOUT_MS, signal, onDelivered },
+    { partitions: listed, set: session.set, incremental, bytesMin, bytesMax, waitMs },
+    { timeoutMs: waitMs + TIMEOUT_MS, signal, onDelivered },
   );
   const hints = await leaderHints(
     context,
@@ -59,7 +58,7 @@ export const fetch = serve(FETCH, async (request, context) => {
   );
   const responses: { topic: string; topicId: string; partitions: PartitionResponse[] }[] = [];
   const respond = (
-    { topic, topicId, partition: partitionIndex }: (typeof partitions)[number],
+    { topic, topicId = '', partition: partitionIndex }: (typeof partitions)[number],
     nth: number,
   ): void => {
     const outcome = outcomes[nth];
@@ -74,18 +73,18 @@ export const fetch = serve(FETCH, async (request, context) => {
     if (last?.topic === topic && last.topicId === topicId) last.partitions.push(data);
     else responses.push({ topic, topicId, partitions: [data] });
   };
-  if (isLarge) await mapInSlices(context, partitions, respond);
+  if (partitions.length > CHUNK_ELEMENTS) await mapInSlices(context, partitions, respond);
   else partitions.forEach(respond);
   return {
-    throttleTimeMs,
+    throttleTimeMs: throttleMs,
     errorCode: KAFKA_ERROR.NONE,
-    sessionId: 0,
+    sessionId: connection.fetchSessions.end(session),
     responses,
     nodeEndpoints: hints.endpoints,
   };
 });
 
-/** Maximum time that a fetch waits for records, regardless of the client's `fetch.max.wait.ms`. */
+/** Maximum time that a fetch waits for its first record. A fetch with a higher `fetch.min.bytes` has no such limit. */
 const WAIT_MS_MAX = 10_000;
 /**
  * Maximum fetch wait for clients that do not report their software name, such as kafkajs. kafkajs requests a 5 s

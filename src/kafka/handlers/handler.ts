@@ -5,6 +5,7 @@ import type { Login } from '../../service/auth/login.js';
 import type { Caller } from '../../service/call/operation.js';
 import type { Service } from '../../service/service.js';
 import type { ConnectionWrites } from '../net/connection-writes.js';
+import type { FetchSessions } from '../net/fetch-sessions.js';
 import type { Api, Shape, ValueOf } from '../protocol/schema.js';
 
 /** The software name and version that a client reported in its ApiVersions request. */
@@ -25,6 +26,7 @@ export interface ClientConnection {
   /** Whether the connection is protected from eavesdropping, because it uses TLS or a loopback address. */
   readonly isPrivate: boolean;
   readonly writes: ConnectionWrites;
+  readonly fetchSessions: FetchSessions;
   software: ClientSoftware;
   /**
    * End of this connection's backoff period, from `performance.now()`. Until this time, Metadata requests do not

@@ -1,4 +1,5 @@
 import { BellwetherError } from '../../errors/bellwether-error.js';
+import type { LeaderRef } from '../../service/call/leader-replica.js';
 import type { OffsetPosition } from '../../service/records/records.js';
 import { LIST_OFFSETS, OFFSET_FOR_LEADER_EPOCH } from '../protocol/apis.js';
 import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
@@ -23,26 +24,27 @@ const POSITIONS: Readonly<Record<number, OffsetPosition>> = {
  * largest timestamp, or the first offset at or after a given timestamp.
  */
 export const listOffsets = serve(LIST_OFFSETS, async ({ topics }, context) => ({
-  topics: await mapPartitions(context, topics, async ({ name }, { partitionIndex, timestamp }) => ({
-    partitionIndex,
-    ...(await lookUpOffset(context, name, partitionIndex, timestamp)),
-  })),
+  topics: await mapPartitions(context, topics, async ({ name: topic }, wanted) => {
+    const { partitionIndex, timestamp, currentLeaderEpoch } = wanted;
+    const term = context.version < 4 ? undefined : termOf(currentLeaderEpoch);
+    const ref = { topic, partition: partitionIndex, term };
+    return { partitionIndex, ...(await lookUpOffset(context, ref, timestamp)) };
+  }),
 }));
+
+function termOf(currentLeaderEpoch: number): number | undefined {
+  return currentLeaderEpoch === NONE ? undefined : currentLeaderEpoch;
+}
 
 async function lookUpOffset(
   { service, caller, signal }: RequestContext,
-  topic: string,
-  partition: number,
+  ref: LeaderRef,
   timestampMs: number,
 ) {
   const none = { timestamp: NONE, offset: NONE, leaderEpoch: NONE };
   const at = POSITIONS[timestampMs] ?? { timestampMs };
   try {
-    const found = await service.listOffset(
-      caller,
-      { topic, partition, at },
-      { timeoutMs: TIMEOUT_MS, signal },
-    );
+    const found = await service.listOffset(caller, { ...ref, at }, { timeoutMs: TIMEOUT_MS, signal });
     const isTimed = typeof at === 'object' || at === 'youngest';
     if (isTimed && found.timestampMs === undefined) return { errorCode: KAFKA_ERROR.NONE, ...none };
     // If a batch uses an unsupported compression codec, only the batch's first timestamp is known. Never report a
@@ -58,8 +60,7 @@ async function lookUpOffset(
 
 /**
  * Handles OffsetForLeaderEpoch, with which a consumer checks after a leader change that the log was not truncated
- * below its position (KIP-320). Consumers read only committed records, which Raft never truncates. The high watermark
- * therefore serves as the end offset of every epoch.
+ * below its position (KIP-320).
  */
 export const offsetForLeaderEpoch = serve(OFFSET_FOR_LEADER_EPOCH, async (request, context) => {
   const named = await mapInSlices(context, request.topics, ({ topic, partitions }) => ({
@@ -76,18 +77,21 @@ export const offsetForLeaderEpoch = serve(OFFSET_FOR_LEADER_EPOCH, async (reques
 });
 
 async function endOfEpoch(
-  context: RequestContext,
+  { service, caller, signal }: RequestContext,
   topic: string,
   partition: number,
   { currentLeaderEpoch, leaderEpoch }: { readonly currentLeaderEpoch: number; readonly leaderEpoch: number },
 ) {
-  const none = { leaderEpoch: NONE, endOffset: NONE };
-  // The read must be linearizable. A lower high watermark would make the consumer rewind.
-  const { errorCode, offset, leaderEpoch: term } = await lookUpOffset(context, topic, partition, LATEST);
-  if (errorCode !== KAFKA_ERROR.NONE) return { errorCode, ...none };
-  if (currentLeaderEpoch > term) return { errorCode: KAFKA_ERROR.UNKNOWN_LEADER_EPOCH, ...none };
-  if (currentLeaderEpoch !== NONE && currentLeaderEpoch < term)
-    return { errorCode: KAFKA_ERROR.FENCED_LEADER_EPOCH, ...none };
-  const isKnown = leaderEpoch >= 0 && leaderEpoch <= term;
-  return { errorCode, ...(isKnown ? { leaderEpoch, endOffset: offset } : none) };
+  const request = { topic, partition, term: termOf(currentLeaderEpoch), epoch: leaderEpoch };
+  try {
+    const found = await service.endOfEpoch(caller, request, { timeoutMs: TIMEOUT_MS, signal });
+    return {
+      errorCode: KAFKA_ERROR.NONE,
+      leaderEpoch: found?.epoch ?? NONE,
+      endOffset: found?.endOffset ?? NONE,
+    };
+  } catch (error) {
+    if (!(error instanceof BellwetherError)) throw error;
+    return { errorCode: codeOf(error, 'listOffsets'), leaderEpoch: NONE, endOffset: NONE };
+  }
 }

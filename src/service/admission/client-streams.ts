@@ -3,6 +3,7 @@
  * the broker stops or fails.
  */
 
+import { MemoryBudget } from '../../base/memory-pool.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { ConsumeMemoryBudget } from './consume-memory-budget.js';
 import { FetchMemoryBudget } from './fetch-memory-budget.js';
@@ -74,6 +75,8 @@ export class ClientStreams {
   readonly produceQueue: ProduceQueue;
   readonly consumeBudget: ConsumeMemoryBudget;
   readonly fetchBudget: FetchMemoryBudget;
+  /** Bounds the partitions that Kafka connections keep between fetches. Its limit equals that of the `fetch` budget. */
+  readonly readSetBudget: MemoryBudget;
   readonly largeResponses: LargeResponseQueue;
 
   constructor(broker: QueueBroker) {
@@ -84,6 +87,7 @@ export class ClientStreams {
     this.produceQueue = new ProduceQueue(broker);
     this.consumeBudget = new ConsumeMemoryBudget(consume, tasks);
     this.fetchBudget = new FetchMemoryBudget(fetch, clock);
+    this.readSetBudget = new MemoryBudget(fetch.limitBytes);
     this.largeResponses = new LargeResponseQueue(tasks);
   }
 

@@ -67,6 +67,7 @@ export const AUTHORIZATION_RULES = {
   fetchPartitions: allowAll,
   consume: onTopic('read'),
   listOffset: onTopic('describe'),
+  endOfEpoch: onTopic('describe'),
   deleteRecords: onTopic('manage'),
 
   commitOffsets: (access: Access, { group, offsets }: CommittingRequest) => {

@@ -4,6 +4,7 @@ import { noLeader, unknownTopicId } from '../../broker/base/errors.js';
 import type { PartitionHost } from '../../broker/partition/partition-host.js';
 import type { PartitionAssignment } from '../../cluster/cluster-types.js';
 import { isLaterTopic } from '../../cluster/topic-id.js';
+import { BellwetherError } from '../../errors/bellwether-error.js';
 import type { PartitionRef } from './operation.js';
 import type { CallBroker } from './call-broker.js';
 
@@ -27,18 +28,35 @@ export function assignmentOf(
   return broker.assignment(topic, partition);
 }
 
+/** A partition, and the leader epoch (Raft term) that a Kafka client expects it to have. */
+export interface LeaderRef extends PartitionRef {
+  readonly term?: number | undefined;
+}
+
 /**
  * Returns the local replica of a partition, and requires that replica to be the leader. All writes must use the
  * leader. So must reads that need the latest data.
  *
- * @throws BellwetherError NOT_LEADER, NO_LEADER, or any error of `assignmentOf`.
+ * @throws BellwetherError FENCED_TERM, NOT_LEADER, NO_LEADER, or any error of `assignmentOf`.
  */
-export function leaderReplica(broker: CallBroker, ref: PartitionRef): PartitionHost {
+export function leaderReplica(broker: CallBroker, ref: LeaderRef): PartitionHost {
   const assignment = assignmentOf(broker, ref);
   broker.expedite(assignment.group);
   const replica = broker.replica(assignment.group);
+  if (replica !== undefined && ref.term !== undefined) checkTerm(replica, ref.term);
   if (replica?.leads !== true) throw broker.notLeaderError(assignment.group, assignment);
   return replica;
+}
+
+/** As in Kafka, a follower also rejects an outdated leader epoch. Its error names the current leader. */
+function checkTerm(replica: PartitionHost, expected: number): void {
+  const { term } = replica.group.raft;
+  if (expected === term || (expected > term && !replica.leads)) return;
+  const message = `the leader epoch ${String(expected)} in the request does not match the current leader epoch ${String(term)}`;
+  throw new BellwetherError('FENCED_TERM', message, {
+    metadata: { expected_term: String(expected), term: String(term) },
+    leaderHint: replica.leads ? undefined : replica.notLeaderError().leaderHint,
+  });
 }
 
 /**
@@ -49,7 +67,7 @@ export function leaderReplica(broker: CallBroker, ref: PartitionRef): PartitionH
  */
 export async function confirmedReplica(
   broker: CallBroker,
-  ref: PartitionRef,
+  ref: LeaderRef,
   timeoutMs: number,
 ): Promise<PartitionHost> {
   const replica = leaderReplica(broker, ref);

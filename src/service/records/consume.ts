@@ -11,13 +11,13 @@ import type { BellwetherError } from '../../errors/bellwether-error.js';
 import type { PartitionAssignment } from '../../cluster/cluster-types.js';
 import type { ClientStream, ClientStreams } from '../admission/client-streams.js';
 import type { Access } from '../call/access.js';
-import { bytesOf } from '../call/throttle.js';
 import { checkInt, checkOffset, checkPartitionRef } from '../call/fields.js';
 import { assignmentOf, confirmedReplica } from '../call/leader-replica.js';
 import type { Call, PartitionRef } from '../call/operation.js';
 import { LIMITS } from '../../broker/base/limits.js';
 import type { Fetched, PartitionHost } from '../../broker/partition/partition-host.js';
 import { decompressFetched, type DecompressionPolicy } from './decompress-batches.js';
+import { readableReplica, recordRead } from './partition-reads.js';
 import type { RecordsBroker } from './records-broker.js';
 
 export interface ConsumeRequest extends PartitionRef {
@@ -200,10 +200,7 @@ class Reader implements ClientStream {
       }
       hasTurn = false;
       const fetched = await replica.fetch(offset, this.#bytesMax());
-      const bytes = bytesOf(fetched);
-      budget.completeRead(this, bytes);
-      this.#broker.metrics.topics.recordFetch(this.#request.topic, bytes);
-      this.#access.throttle.record('read', bytes);
+      budget.completeRead(this, recordRead(this.#broker, this.#access, this.#request.topic, fetched));
       if (fetched.batches.length > 0)
         offset = sink.send(await decompressFetched(this.#broker, fetched, this.#request), offset, end);
       else await this.#waitForRecords(replica, offset);
@@ -234,15 +231,9 @@ class Reader implements ClientStream {
    * @throws BellwetherError NOT_LEADER, NO_LEADER, UNKNOWN_TOPIC_OR_PARTITION
    */
   #replica(): PartitionHost {
-    const { topic, partition, allowFollower } = this.#request;
-    const { group } = this.#assignment;
-    const replica = this.#broker.replica(group);
-    // Look up the replica by Raft group ID. If the topic is deleted and recreated with the same name, the stream
-    // must not continue on the new topic.
-    if (replica === undefined || (!allowFollower && this.#locateLeader() === 'elsewhere')) {
-      throw this.#broker.notLeaderError(group, { topic, partition });
-    }
-    return replica;
+    // The assignment names the Raft group. If the topic is deleted and recreated with the same name, the stream must
+    // not continue on the new topic.
+    return readableReplica(this.#broker, this.#assignment, this.#request.allowFollower);
   }
 
   #locateLeader(): LeaderLocation {

@@ -19,14 +19,22 @@ import type { ProducerIdentity } from '../admission/producer-ids.js';
 import { invalidBatchError } from '../admission/record-checks.js';
 import { notEnoughInSync } from '../../broker/base/errors.js';
 import { checkInt, checkOffset, checkPartitionRef, internalTopicError } from '../call/fields.js';
-import { bytesOf, applyThrottle } from '../call/throttle.js';
-import { assignmentOf, confirmedReplica, leaderReplica } from '../call/leader-replica.js';
+import { applyThrottle } from '../call/throttle.js';
+import { assignmentOf, confirmedReplica, type LeaderRef, leaderReplica } from '../call/leader-replica.js';
 import type { Call, PartitionRef } from '../call/operation.js';
 import { configOf } from '../topics/topics.js';
 import { isInternalTopic } from '../../base/internal-topics.js';
 import { BATCH_BYTES_MAX, BATCH_RECORDS_MAX } from '../../base/limits.js';
 import type { ClientState } from '../admission/client-state.js';
 import { decompressFetched, type DecompressionPolicy } from './decompress-batches.js';
+import {
+  bytesAvailable,
+  bytesToReserve,
+  readableReplica,
+  recordRead,
+  responseBytesMax,
+} from './partition-reads.js';
+import { type EpochEnd, readEpochEnd } from '../../broker/partition/read-batches.js';
 import type { RecordsBroker } from './records-broker.js';
 
 /** Maximum wait time of a long-polling fetch. */
@@ -313,35 +321,23 @@ export async function fetch(
   checkInt('max_wait_ms', waitMs, 0, FETCH_WAIT_MS_MAX);
   const deadlineMs = broker.clock.monotonicMs() + call.timeoutMs;
   const leftMs = await applyThrottle(broker, 'read', call);
-  const { throttle } = call.access;
-  const assignment = assignmentOf(broker, request);
-  const partition = broker.replica(assignment.group);
-  const leader = broker.table.leaderOf(assignment.group);
-  const isLedByPeer = leader !== undefined && leader.leader !== broker.id;
-  if (partition === undefined || (isLedByPeer && !request.allowFollower)) {
-    throw broker.notLeaderError(assignment.group, assignment);
-  }
+  const partition = readableReplica(broker, assignmentOf(broker, request), request.allowFollower);
   const topicId = broker.cluster.state.topicId(request.topic) ?? '';
   await partition.poll(offset, Math.min(waitMs, leftMs), call.signal);
   const { fetchBudget } = call.clientState.streams;
-  const responseBytesMax = Math.min(bytesMax, throttle.bytesMax, fetchBudget.bytesPerFetchMax);
-  const wantedBytes = Math.min(
-    partition.log.bytesFrom(asOffset(offset)),
-    Math.max(responseBytesMax, BATCH_BYTES_MAX),
-  );
+  const limitBytes = responseBytesMax(call, bytesMax);
+  const wantedBytes = bytesToReserve(bytesAvailable(partition, offset), limitBytes);
   const lease = await fetchBudget.acquire(wantedBytes, deadlineMs - broker.clock.monotonicMs(), call.signal);
   if (lease === undefined) throw fetchBudgetTimeout(broker);
-  const fetched = await partition.fetch(offset, responseBytesMax).catch((error: unknown) => {
+  const fetched = await partition.fetch(offset, limitBytes).catch((error: unknown) => {
     lease.retain(0);
     throw error;
   });
-  const bytes = bytesOf(fetched);
+  const bytes = recordRead(broker, call.access, request.topic, fetched);
   // If any batch is compressed, reserve memory for the maximum response size, because the listener may decompress
   // the batch.
   const mayGrow = fetched.batches.some((batch) => readBatchHeader(batch).compression !== 0);
   lease.retain(mayGrow ? LIMITS.fetchBytesMax : bytes, call.onDelivered);
-  broker.metrics.topics.recordFetch(request.topic, bytes);
-  throttle.record('read', bytes);
   return { ...(await decompressFetched(broker, fetched, request)), topicId };
 }
 
@@ -356,7 +352,7 @@ function fetchBudgetTimeout({ id }: RecordsBroker): BellwetherError {
  */
 export type OffsetPosition = 'earliest' | 'latest' | 'youngest' | { readonly timestampMs: number };
 
-export interface ListOffsetRequest extends PartitionRef {
+export interface ListOffsetRequest extends LeaderRef {
   readonly at: OffsetPosition;
 }
 
@@ -392,6 +388,26 @@ export async function listOffset(
   const isTimed = at !== 'latest' && timestampMs >= 0;
   const found = isTimed ? await replica.firstAtTime(timestampMs, broker.decompress) : undefined;
   return { offset: found?.offset ?? replica.log.highWatermark, term, timestampMs: found?.timestampMs };
+}
+
+export interface EpochEndRequest extends LeaderRef {
+  readonly epoch: number;
+}
+
+/**
+ * Looks up the end of a leader epoch with a linearizable read. Returns undefined for an epoch that has not begun.
+ *
+ * @throws BellwetherError Any error of `listOffset`.
+ */
+export async function endOfEpoch(
+  broker: RecordsBroker,
+  request: EpochEndRequest,
+  { timeoutMs }: Call,
+): Promise<EpochEnd | undefined> {
+  checkPartitionRef(request);
+  const replica = await confirmedReplica(broker, request, timeoutMs);
+  const isKnown = request.epoch >= 0 && request.epoch <= replica.group.raft.term;
+  return isKnown ? readEpochEnd(replica.group, replica.log, request.epoch) : undefined;
 }
 
 export interface DeleteRecordsRequest extends PartitionRef {
