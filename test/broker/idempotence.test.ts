@@ -48,6 +48,7 @@ describe('a batch that is sent again', () => {
     const next = await cluster.elected(TOPIC);
     expect(await cluster.answer(send(next, 0))).toEqual({
       baseOffset: 0,
+      logStartOffset: 0,
       term,
       recordCount: 1,
       isDuplicate: true,

@@ -69,6 +69,8 @@ export interface Produced {
    * append time.
    */
   readonly appendedMs?: number;
+  /** Log start offset of the partition when the write was acknowledged. Set by the produce service. */
+  readonly logStartOffset?: Offset;
 }
 
 export interface ProduceOptions {

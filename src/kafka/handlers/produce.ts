@@ -17,6 +17,7 @@ const RECORD_BATCH_V2_SINCE = 3;
 const NO_OFFSET = -1;
 /** Value of `logAppendTimeMs` when the records keep their producer timestamps (CreateTime). */
 const NO_TIMESTAMP = -1;
+const NO_POSITION = { baseOffset: NO_OFFSET, logAppendTimeMs: NO_TIMESTAMP, logStartOffset: NO_OFFSET };
 
 const ACKS: Readonly<Record<number, ProduceRequest['acks']>> = { [-1]: 'all', 0: 'none', 1: 'leader' };
 
@@ -50,7 +51,6 @@ export const produce = serve(PRODUCE, async ({ acks: code, timeoutMs, topics }, 
       partitions: partitions.map(({ index }, i) => ({
         index,
         ...toPartitionResponse(outcomes[nth]?.[i] ?? KAFKA_ERROR.UNKNOWN_SERVER_ERROR, hints),
-        logStartOffset: NO_OFFSET,
         recordErrors: recordErrorsOf(outcomes[nth]?.[i]),
       })),
     })),
@@ -60,16 +60,18 @@ export const produce = serve(PRODUCE, async ({ acks: code, timeoutMs, topics }, 
 });
 
 function toPartitionResponse(outcome: ProduceOutcome | number, hints: LeaderHints) {
-  if (typeof outcome === 'number')
-    return { errorCode: outcome, baseOffset: NO_OFFSET, logAppendTimeMs: NO_TIMESTAMP };
+  if (typeof outcome === 'number') return { errorCode: outcome, ...NO_POSITION };
   if (!(outcome instanceof BellwetherError)) {
-    const { baseOffset = NO_OFFSET, appendedMs: logAppendTimeMs = NO_TIMESTAMP } = outcome;
-    return { errorCode: KAFKA_ERROR.NONE, baseOffset, logAppendTimeMs };
+    const {
+      baseOffset = NO_OFFSET,
+      appendedMs: logAppendTimeMs = NO_TIMESTAMP,
+      logStartOffset = NO_OFFSET,
+    } = outcome;
+    return { errorCode: KAFKA_ERROR.NONE, baseOffset, logAppendTimeMs, logStartOffset };
   }
   return {
     errorCode: codeOf(outcome, 'produce'),
-    baseOffset: NO_OFFSET,
-    logAppendTimeMs: NO_TIMESTAMP,
+    ...NO_POSITION,
     errorMessage: outcome.message,
     currentLeader: hints.of(outcome),
   };

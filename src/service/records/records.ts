@@ -259,7 +259,8 @@ async function write(
   const options = { acks, timeoutMs: leftMs, times, appended: onAppended };
   const produced = await partition.produce(request.batch, header, options);
   if (acks !== 'none') broker.leadership.acknowledged(partition.group.id, produced.term);
-  return appendedMs === undefined || produced.isDuplicate ? produced : { ...produced, appendedMs };
+  const result = { logStartOffset: partition.log.logStartOffset, ...produced };
+  return appendedMs === undefined || produced.isDuplicate ? result : { ...result, appendedMs };
 }
 
 /**
