@@ -45,7 +45,9 @@ export const createPartitions = serve(CREATE_PARTITIONS, async (request, context
       async ({ name: topic, count: partitions, assignments: chosen }) => {
         const assignments = chosen?.map(({ brokerIds }) => brokerIds.map(nameOf));
         const wanted = { topic, partitions, assignments, isDryRun: request.validateOnly };
-        const outcome = await outcomeOf('partitions', () => service.addPartitions(caller, wanted, call));
+        const outcome = await outcomeOf('createPartitions', () =>
+          service.addPartitions(caller, wanted, call),
+        );
         return { name: topic, ...outcome };
       },
       { isExpensive: true },

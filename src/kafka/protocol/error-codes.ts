@@ -44,6 +44,7 @@ export const KAFKA_ERROR = {
   NOT_CONTROLLER: 41,
   INVALID_REQUEST: 42,
   UNSUPPORTED_FOR_MESSAGE_FORMAT: 43,
+  POLICY_VIOLATION: 44,
   OUT_OF_ORDER_SEQUENCE_NUMBER: 45,
   INVALID_PRODUCER_EPOCH: 47,
   TRANSACTIONAL_ID_AUTHORIZATION_FAILED: 53,
@@ -58,12 +59,17 @@ export const KAFKA_ERROR = {
   UNKNOWN_LEADER_EPOCH: 75,
   UNSUPPORTED_COMPRESSION_TYPE: 76,
   MEMBER_ID_REQUIRED: 79,
+  PREFERRED_LEADER_NOT_AVAILABLE: 80,
   GROUP_MAX_SIZE_REACHED: 81,
   FENCED_INSTANCE_ID: 82,
   ELECTION_NOT_NEEDED: 84,
+  NO_REASSIGNMENT_IN_PROGRESS: 85,
   GROUP_SUBSCRIBED_TO_TOPIC: 86,
   INVALID_RECORD: 87,
+  RESOURCE_NOT_FOUND: 91,
   UNKNOWN_TOPIC_ID: 100,
+  DUPLICATE_BROKER_REGISTRATION: 101,
+  BROKER_ID_NOT_REGISTERED: 102,
   FENCED_MEMBER_EPOCH: 110,
   UNRELEASED_INSTANCE_ID: 111,
   UNSUPPORTED_ASSIGNOR: 112,
@@ -71,8 +77,11 @@ export const KAFKA_ERROR = {
   INVALID_REGULAR_EXPRESSION: 128,
 } as const;
 
-/** Default Kafka error code for each error reason. `specificErrorCode` takes precedence. */
-const CODES: Partial<Record<Reason, number>> = {
+/**
+ * Default Kafka error code for each error reason. A temporary condition must map to a code that Kafka defines as
+ * retriable. `specificErrorCode` takes precedence.
+ */
+const CODES: Readonly<Record<Reason, number>> = {
   INVALID_REQUEST: KAFKA_ERROR.INVALID_REQUEST,
   RECORD_BATCH_TOO_LARGE: KAFKA_ERROR.MESSAGE_TOO_LARGE,
   UNSUPPORTED_RECORD_BATCH: KAFKA_ERROR.UNSUPPORTED_FOR_MESSAGE_FORMAT,
@@ -86,6 +95,7 @@ const CODES: Partial<Record<Reason, number>> = {
   // The batch may have been written. Do not use NOT_LEADER_OR_FOLLOWER, because librdkafka would then assume that
   // the batch was not written.
   LEADERSHIP_LOST: KAFKA_ERROR.REQUEST_TIMED_OUT,
+  CONNECTION_LOST: KAFKA_ERROR.REQUEST_TIMED_OUT,
   COMMIT_TIMEOUT: KAFKA_ERROR.REQUEST_TIMED_OUT,
   REQUEST_TIMEOUT: KAFKA_ERROR.REQUEST_TIMED_OUT,
   UNCOMMITTED_BYTES_EXCEEDED: KAFKA_ERROR.REQUEST_TIMED_OUT,
@@ -103,22 +113,56 @@ const CODES: Partial<Record<Reason, number>> = {
   FEATURE_LEVEL_TOO_LOW: KAFKA_ERROR.REQUEST_TIMED_OUT,
   STORAGE_FAILED: KAFKA_ERROR.KAFKA_STORAGE_ERROR,
   DISK_FULL: KAFKA_ERROR.KAFKA_STORAGE_ERROR,
+  STORAGE_CORRUPT: KAFKA_ERROR.KAFKA_STORAGE_ERROR,
+  UNAUTHENTICATED: KAFKA_ERROR.CLUSTER_AUTHORIZATION_FAILED,
+  PERMISSION_DENIED: KAFKA_ERROR.CLUSTER_AUTHORIZATION_FAILED,
+  CORRUPT_RECORD_BATCH: KAFKA_ERROR.INVALID_RECORD,
+  FENCED_TERM: KAFKA_ERROR.FENCED_LEADER_EPOCH,
+  USER_NOT_FOUND: KAFKA_ERROR.RESOURCE_NOT_FOUND,
+  USER_CHANGE_REFUSED: KAFKA_ERROR.POLICY_VIOLATION,
+  BROKER_CHANGE_REFUSED: KAFKA_ERROR.POLICY_VIOLATION,
+  GROUP_NOT_FOUND: KAFKA_ERROR.GROUP_ID_NOT_FOUND,
+  BROKER_NOT_FOUND: KAFKA_ERROR.BROKER_ID_NOT_REGISTERED,
+  BROKER_ALREADY_EXISTS: KAFKA_ERROR.DUPLICATE_BROKER_REGISTRATION,
+  REASSIGNMENT_REFUSED: KAFKA_ERROR.INVALID_REPLICA_ASSIGNMENT,
+  NO_REASSIGNMENT: KAFKA_ERROR.NO_REASSIGNMENT_IN_PROGRESS,
+  TARGET_NOT_ELIGIBLE: KAFKA_ERROR.PREFERRED_LEADER_NOT_AVAILABLE,
+  TRANSFER_ABORTED: KAFKA_ERROR.PREFERRED_LEADER_NOT_AVAILABLE,
+  // A request that this broker forwarded did not reach the other broker.
+  CONNECTION_FAILED: KAFKA_ERROR.NOT_LEADER_OR_FOLLOWER,
+  CERTIFICATE_REFUSED: KAFKA_ERROR.NOT_LEADER_OR_FOLLOWER,
+  CLUSTER_MISMATCH: KAFKA_ERROR.NOT_LEADER_OR_FOLLOWER,
+  CLIENT_CLOSED: KAFKA_ERROR.NOT_LEADER_OR_FOLLOWER,
+  // No Kafka request causes the following errors, other than INTERNAL.
+  SEND_BUFFER_FULL: KAFKA_ERROR.REQUEST_TIMED_OUT,
+  SEND_TIMEOUT: KAFKA_ERROR.REQUEST_TIMED_OUT,
+  TOO_MANY_WATCHES: KAFKA_ERROR.REQUEST_TIMED_OUT,
+  HISTORY_TRIMMED: KAFKA_ERROR.UNKNOWN_SERVER_ERROR,
+  WATCH_TOO_SLOW: KAFKA_ERROR.UNKNOWN_SERVER_ERROR,
+  DATA_DIRECTORY_UNUSABLE: KAFKA_ERROR.UNKNOWN_SERVER_ERROR,
+  DATA_DIRECTORY_IN_USE: KAFKA_ERROR.UNKNOWN_SERVER_ERROR,
+  DATA_DIRECTORY_MISMATCH: KAFKA_ERROR.UNKNOWN_SERVER_ERROR,
+  ADDRESS_UNAVAILABLE: KAFKA_ERROR.UNKNOWN_SERVER_ERROR,
+  TLS_FILES_UNUSABLE: KAFKA_ERROR.UNKNOWN_SERVER_ERROR,
+  INTERNAL: KAFKA_ERROR.UNKNOWN_SERVER_ERROR,
 };
 
 /**
  * The error codes that clients handle, per API. A code that is not in the list is replaced by the last code in the
  * list. An undefined list allows every code.
  */
-const HANDLED_CODES = {
+export const HANDLED_CODES = {
   produce: undefined,
   fetch: [1, 3, 6, 29, 56, 74, 75, 100, 6],
   listOffsets: [3, 5, 6, 29, 43, 56, 74, 75, 5],
   metadata: [3, 5, 17, 29, 100, 5],
   createTopics: undefined,
   deleteTopics: undefined,
-  initProducerId: undefined,
+  createPartitions: undefined,
+  // Kafka brokers return COORDINATOR_LOAD_IN_PROGRESS while they wait for producer IDs, so every client retries it.
+  initProducerId: [31, 14],
   findCoordinator: [15, 17, 24, 30, 42, 15],
-  offsetCommit: [3, 7, 12, 14, 15, 16, 22, 24, 25, 27, 28, 29, 30, 7],
+  offsetCommit: [1, 3, 7, 12, 14, 15, 16, 22, 24, 25, 27, 28, 29, 30, 7],
   offsetFetch: [29, 30, 14],
   deleteGroups: [14, 16, 24, 30, 68, 15],
   configs: undefined,
@@ -174,12 +218,31 @@ const COORDINATOR_CODES: Partial<Record<Reason, number>> = {
   NO_LEADER: KAFKA_ERROR.COORDINATOR_LOAD_IN_PROGRESS,
 };
 
+/** The operations that a Kafka controller performs. Admin clients retry them automatically after NOT_CONTROLLER. */
+const CONTROLLER_OPERATIONS: ReadonlySet<KafkaOperation> = new Set([
+  'createTopics',
+  'deleteTopics',
+  'createPartitions',
+  'configs',
+]);
+
+/** Error codes that replace `CODES` in `CONTROLLER_OPERATIONS`. None of these errors leaves a change applied. */
+const CONTROLLER_CODES: Partial<Record<Reason, number>> = {
+  NOT_LEADER: KAFKA_ERROR.NOT_CONTROLLER,
+  NO_LEADER: KAFKA_ERROR.NOT_CONTROLLER,
+  NOT_ENOUGH_REPLICAS: KAFKA_ERROR.NOT_CONTROLLER,
+  SHUTTING_DOWN: KAFKA_ERROR.NOT_CONTROLLER,
+  CONNECTION_FAILED: KAFKA_ERROR.NOT_CONTROLLER,
+  // A concurrent change invalidated the replica assignment that this broker computed.
+  REASSIGNMENT_REFUSED: KAFKA_ERROR.NOT_CONTROLLER,
+};
+
 export function codeOf(error: BellwetherError, operation: KafkaOperation): number {
   const code =
     specificErrorCode(error, operation) ??
     (COORDINATOR_OPERATIONS.has(operation) ? COORDINATOR_CODES[error.reason] : undefined) ??
-    CODES[error.reason] ??
-    KAFKA_ERROR.UNKNOWN_SERVER_ERROR;
+    (CONTROLLER_OPERATIONS.has(operation) ? CONTROLLER_CODES[error.reason] : undefined) ??
+    CODES[error.reason];
   const handled: readonly number[] | undefined = HANDLED_CODES[operation];
   return handled === undefined || handled.includes(code) ? code : (handled.at(-1) ?? code);
 }
@@ -192,6 +255,7 @@ const FIELD_CODES: Readonly<Record<string, number>> = {
   replicas: KAFKA_ERROR.INVALID_REPLICA_ASSIGNMENT,
   config: KAFKA_ERROR.INVALID_CONFIG,
   group: KAFKA_ERROR.INVALID_GROUP_ID,
+  committed_offset: KAFKA_ERROR.OFFSET_OUT_OF_RANGE,
   note: KAFKA_ERROR.OFFSET_METADATA_TOO_LARGE,
   regex: KAFKA_ERROR.INVALID_REGULAR_EXPRESSION,
   set: KAFKA_ERROR.INVALID_CONFIG,
@@ -223,8 +287,7 @@ function specificErrorCode(error: BellwetherError, operation: KafkaOperation): n
   }
   // The network can cause a checksum mismatch, so return the retriable CORRUPT_MESSAGE for a mismatch. For a
   // malformed batch, return the non-retriable INVALID_RECORD, because clients would otherwise retry for minutes.
-  if (reason === 'CORRUPT_RECORD_BATCH')
-    return metadata['crc'] === undefined ? KAFKA_ERROR.INVALID_RECORD : KAFKA_ERROR.CORRUPT_MESSAGE;
+  if (reason === 'CORRUPT_RECORD_BATCH' && metadata['crc'] !== undefined) return KAFKA_ERROR.CORRUPT_MESSAGE;
   if (reason === 'UNSUPPORTED_RECORD_BATCH' && metadata['compression'] !== undefined)
     return KAFKA_ERROR.UNSUPPORTED_COMPRESSION_TYPE;
   if (reason === 'FEATURE_LEVEL_TOO_LOW' && operation === 'produce')
