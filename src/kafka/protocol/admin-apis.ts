@@ -13,6 +13,7 @@ import {
   int8,
   nullableArray,
   nullableString,
+  saturatingInt64,
   string,
   throttleTimeMs,
 } from './schema.js';
@@ -94,7 +95,10 @@ export const DELETE_RECORDS = api({
   versions: [0, 2],
   flexible: 2,
   request: {
-    topics: array({ name: string(), partitions: array({ partitionIndex: int32(), offset: int64() }) }),
+    topics: array({
+      name: string(),
+      partitions: array({ partitionIndex: int32(), offset: saturatingInt64() }),
+    }),
     timeoutMs: int32(),
   },
   response: {

@@ -13,6 +13,7 @@ import {
   nullableArray,
   nullableBytes,
   nullableString,
+  saturatingInt64,
   string,
   pieces,
   tagged,
@@ -131,7 +132,7 @@ export const FETCH = api({
       partitions: array({
         partition: int32(),
         currentLeaderEpoch: int32({ since: 9 }),
-        fetchOffset: int64(),
+        fetchOffset: saturatingInt64(),
         lastFetchedEpoch: int32({ since: 12 }),
         logStartOffset: int64({ since: 5 }),
         partitionMaxBytes: int32(),
@@ -178,7 +179,7 @@ export const LIST_OFFSETS = api({
       partitions: array({
         partitionIndex: int32(),
         currentLeaderEpoch: int32({ since: 4 }),
-        timestamp: int64(),
+        timestamp: saturatingInt64(),
       }),
     }),
   },

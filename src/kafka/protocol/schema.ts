@@ -84,7 +84,16 @@ function scalar<T>(defaultValue: T, codec: Codec<T>) {
 export const int8 = scalar(0, { read: (r) => r.int8(), write: (w, value) => w.int8(value) });
 export const int16 = scalar(0, { read: (r) => r.int16(), write: (w, value) => w.int16(value) });
 export const int32 = scalar(0, { read: (r) => r.int32(), write: (w, value) => w.int32(value) });
+/** An int64 field. Check a decoded value with `Number.isSafeInteger` before storing it. */
 export const int64 = scalar(0, { read: (r) => r.int64(), write: (w, value) => w.int64(value) });
+/**
+ * An int64 field for an offset or timestamp to look up. The decoded value is clamped to the safe integer range, which
+ * contains every stored offset and timestamp.
+ */
+export const saturatingInt64 = scalar(0, {
+  read: (r) => Math.max(Number.MIN_SAFE_INTEGER, Math.min(r.int64(), Number.MAX_SAFE_INTEGER)),
+  write: (w, value) => w.int64(value),
+});
 export const bool = scalar(false, {
   read: (r) => r.int8() !== 0,
   write: (w, value) => w.int8(value ? 1 : 0),

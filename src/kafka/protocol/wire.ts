@@ -75,13 +75,10 @@ export class WireReader extends StepCounter {
     return this.#bytes.readInt32BE(this.#take(4));
   }
 
-  /** Reads an int64, which must be within JavaScript's safe integer range. */
+  /** Reads an int64. A value outside the safe integer range is rounded, and stays outside that range. */
   int64(): number {
     const at = this.#take(8);
-    const value = this.#bytes.readInt32BE(at) * 2 ** 32 + this.#bytes.readUInt32BE(at + 4);
-    if (!Number.isSafeInteger(value))
-      throw new MalformedMessageError('int64 value is outside the safe integer range (2^53)');
-    return value;
+    return this.#bytes.readInt32BE(at) * 2 ** 32 + this.#bytes.readUInt32BE(at + 4);
   }
 
   uvarint(): number {

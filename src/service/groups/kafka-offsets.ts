@@ -58,6 +58,8 @@ export async function commitAsMember(
     ({ topic, partition, offset, leaderEpoch = NO_LEADER_EPOCH, note = '' }) =>
       valueOrError((): KafkaCommit => {
         access.check('read', topic);
+        if (!Number.isSafeInteger(offset))
+          throw invalid('committed_offset', 'must be a safe integer', offset);
         if (utf8Size(note) > OFFSET_METADATA_BYTES_MAX) {
           throw invalid('note', `must have at most ${String(OFFSET_METADATA_BYTES_MAX)} bytes`);
         }
