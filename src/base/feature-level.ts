@@ -38,6 +38,8 @@ const FEATURE_LEVELS = {
   users: 2,
   /** The group coordinator stores groups, members and offsets. */
   groupCoordinator: 3,
+  /** Topic configs are stored as text if an integer config cannot represent them. */
+  textTopicConfigs: 3,
 } as const;
 
 export type Feature = keyof typeof FEATURE_LEVELS;

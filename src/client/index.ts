@@ -53,6 +53,7 @@ export type {
 } from './types/types.js';
 export { TOPIC_CONFIG_NAMES } from './types/topic-config.js';
 export type {
+  KafkaTopicConfigName,
   TopicConfig,
   TopicConfigChange,
   TopicConfigEntry,

@@ -30,7 +30,7 @@ import type { AlterTopicConfig, ClusterCommand, RecordLeadership } from './comma
 import type { LeadershipChange } from './leadership-change.js';
 import type { LeadershipHistoryView } from './leadership-history.js';
 import type { ReplicaCounts } from './replica-counts.js';
-import { alterOverrides, TOPIC_CONFIG_NAMES } from './topic-config.js';
+import { alterOverrides, OVERRIDE_NAMES } from './topic-config.js';
 import { firstGroupOf, topicIdOf } from './topic-id.js';
 import type { Users } from './users.js';
 
@@ -243,7 +243,7 @@ function alterTopicConfig(tables: ClusterTables, { topic, set, reset }: AlterTop
     return rejected('UNKNOWN_TOPIC_OR_PARTITION', `topic ${topic} does not exist`, { topic });
   }
   const config = alterOverrides(known.config, set, reset);
-  if (TOPIC_CONFIG_NAMES.every((name) => config[name] === known.config[name])) return accepted();
+  if (OVERRIDE_NAMES.every((name) => config[name] === known.config[name])) return accepted();
   return accepted(tables.putConfig(known, config));
 }
 

@@ -15,12 +15,7 @@ import {
   isLeadershipReport,
   type LeadershipReport,
 } from './leadership-change.js';
-import {
-  isTopicConfigName,
-  isTopicOverrides,
-  type TopicConfigName,
-  type TopicOverrides,
-} from './topic-config.js';
+import { isOverrideName, isTopicOverrides, type OverrideName, type TopicOverrides } from './topic-config.js';
 import { type Grant, isGrant, isTokenRecord, type TokenRecord } from './users.js';
 
 /** Sets the cluster ID. Only the first such command has an effect. */
@@ -87,7 +82,7 @@ export interface AlterTopicConfig {
   readonly topic: string;
   readonly set: TopicOverrides;
   /** Configs to reset to their defaults. Must not overlap with `set`. */
-  readonly reset: readonly TopicConfigName[];
+  readonly reset: readonly OverrideName[];
 }
 
 /**
@@ -299,7 +294,7 @@ const FIELDS: {
   alterTopicConfig: {
     topic: isString,
     set: isTopicOverrides,
-    reset: (value) => Array.isArray(value) && value.every(isTopicConfigName),
+    reset: (value) => Array.isArray(value) && value.every(isOverrideName),
   },
   addPartitions: { topic: isString, before: isCount, assignments: isAssignments },
   deleteTopic: { topic: isString },

@@ -1,13 +1,25 @@
 /**
- * Topic configs: names, units, ranges and defaults.
+ * Topic config overrides and effective values.
  *
- * Names and units match Kafka's, with underscores in place of dots. All but two defaults also match. A topic stores
- * only its overrides. If a later release changes a default, the new default applies to every topic without an
- * override.
+ * A topic stores only its overrides, so a new default in a later release applies to every topic without one. An
+ * override has up to two stored forms:
+ *
+ * - A safe integer under a name in `TOPIC_CONFIG`. Every release reads this form.
+ * - The given text under its Kafka name (kafka-topic-configs.ts), if the config has no integer form or the integer
+ *   does not convert back to the same text. The integer is then the nearest supported value.
  */
 
 import type { Feature } from '../base/feature-level.js';
 import { BATCH_BYTES_MAX, BROKERS_MAX, INT32_MAX } from '../base/limits.js';
+import {
+  isKafkaConfigName,
+  KAFKA_CONFIG_NAMES,
+  KAFKA_TOPIC_CONFIG,
+  type KafkaConfigName,
+  kafkaConfigName,
+  kafkaConfigProblem,
+  listItems,
+} from './kafka-topic-configs.js';
 
 /** Config value that disables a retention limit. */
 export const UNLIMITED = -1;
@@ -107,8 +119,7 @@ const LOG_APPEND_TIME = 1;
  * is invalid. The items of a comma-separated value can be in any order.
  */
 export function choiceOf(name: string, text: string): number | undefined {
-  const words = text.split(',').map((word) => word.trim());
-  const choice = TOPIC_CHOICES[name]?.indexOf(words.sort().join()) ?? -1;
+  const choice = TOPIC_CHOICES[name]?.indexOf(listItems(text).sort().join()) ?? -1;
   return choice < 0 ? undefined : choice;
 }
 
@@ -133,10 +144,80 @@ export type TopicConfigName = keyof typeof TOPIC_CONFIG;
 export const TOPIC_CONFIG_NAMES = Object.keys(TOPIC_CONFIG) as readonly TopicConfigName[];
 
 /** The configs set explicitly on a topic. Other configs use their defaults. */
-export type TopicOverrides = Readonly<Partial<Record<TopicConfigName, number>>>;
+export type TopicOverrides = Readonly<
+  Partial<Record<TopicConfigName, number>> & Partial<Record<KafkaConfigName, string>>
+>;
+
+export type OverrideName = keyof TopicOverrides;
+
+/** All keys of `TopicOverrides`, in storage order. */
+export const OVERRIDE_NAMES: readonly OverrideName[] = [...TOPIC_CONFIG_NAMES, ...KAFKA_CONFIG_NAMES];
+
+/** Configs that are stored only as text and have an effective value. The values are capped at 2^53 - 1. */
+type DerivedConfigName =
+  | 'segment_ms'
+  | 'max_compaction_lag_ms'
+  | 'message_timestamp_before_max_ms'
+  | 'message_timestamp_after_max_ms';
 
 /** The effective config of a topic: its overrides merged with the defaults. */
-export type TopicConfig = Readonly<Record<TopicConfigName, number>>;
+export type TopicConfig = Readonly<Record<TopicConfigName | DerivedConfigName, number>>;
+
+const DIRTY_RATIO = 'min.cleanable.dirty.ratio';
+const PERCENT = 100;
+
+/** Returns the integer config that stores a Kafka config, if there is one. */
+function integerName(name: KafkaConfigName): TopicConfigName | undefined {
+  return name === DIRTY_RATIO ? 'min_cleanable_dirty_percent' : topicConfigName(name);
+}
+
+/** Resolves any spelling of a config name. Returns the integer name if the config has one. */
+export function overrideName(text: string): OverrideName | undefined {
+  const name = kafkaConfigName(text);
+  return name === undefined ? topicConfigName(text) : (integerName(name) ?? name);
+}
+
+/** Returns the stored forms of a valid Kafka config value. */
+export function overridesOfText(name: KafkaConfigName, text: string): TopicOverrides {
+  const integer = integerName(name);
+  if (integer === undefined) return { [name]: text };
+  const { min, max } = TOPIC_CONFIG[integer];
+  const value =
+    name === DIRTY_RATIO ? Math.round(Number(text) * PERCENT) : (choiceOf(integer, text) ?? Number(text));
+  const stored = { [integer]: Math.min(Math.max(value, min), max) };
+  return textOverride(stored, name) === text ? stored : { ...stored, [name]: text };
+}
+
+/** Returns the override of a Kafka config in Kafka's format, or undefined if the topic uses the default. */
+export function textOverride(overrides: TopicOverrides, name: KafkaConfigName): string | undefined {
+  const integer = integerName(name);
+  const value = integer && overrides[integer];
+  if (overrides[name] !== undefined || integer === undefined || value === undefined) return overrides[name];
+  return TOPIC_CHOICES[integer]?.[value] ?? String(name === DIRTY_RATIO ? value / PERCENT : value);
+}
+
+/** Returns the overrides that are stored as text. */
+export function textOverrides(overrides: Readonly<Record<string, unknown>>): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(overrides).filter((entry): entry is [string, string] => typeof entry[1] === 'string'),
+  );
+}
+
+/** Returns the overrides that are stored as integers. */
+export function integerOverrides(overrides: TopicOverrides): TopicOverrides {
+  return Object.fromEntries(Object.entries(overrides).filter(([name]) => isTopicConfigName(name)));
+}
+
+/** Returns the record timestamps that the topic accepts now, or undefined if it accepts all. */
+export function timestampRange(
+  config: TopicConfig,
+  clock: { wallMs(): number },
+): { readonly minMs: number; readonly maxMs: number } | undefined {
+  const { message_timestamp_before_max_ms: before, message_timestamp_after_max_ms: after } = config;
+  if (hasAppendTimes(config) || Math.min(before, after) === Number.MAX_SAFE_INTEGER) return undefined;
+  const nowMs = Math.floor(clock.wallMs());
+  return { minMs: Math.max(nowMs - before, 0), maxMs: Math.min(nowMs + after, Number.MAX_SAFE_INTEGER) };
+}
 
 /** Resolves a config name written with underscores or with dots. Returns undefined if the name is unknown. */
 export function topicConfigName(text: string): TopicConfigName | undefined {
@@ -154,6 +235,8 @@ export function topicConfigProblem(name: TopicConfigName, value: number): string
 /** Returns the effective config by merging the overrides with the defaults. */
 export function effectiveTopicConfig(overrides: TopicOverrides): TopicConfig {
   const of = (name: TopicConfigName): number => overrides[name] ?? TOPIC_CONFIG[name].default;
+  const ofText = (name: KafkaConfigName): number =>
+    Math.min(Number(overrides[name] ?? KAFKA_TOPIC_CONFIG[name].default), Number.MAX_SAFE_INTEGER);
   return {
     retention_bytes: of('retention_bytes'),
     retention_ms: of('retention_ms'),
@@ -166,21 +249,26 @@ export function effectiveTopicConfig(overrides: TopicOverrides): TopicConfig {
     min_cleanable_dirty_percent: of('min_cleanable_dirty_percent'),
     min_compaction_lag_ms: of('min_compaction_lag_ms'),
     message_timestamp_type: of('message_timestamp_type'),
+    segment_ms: ofText('segment.ms'),
+    max_compaction_lag_ms: ofText('max.compaction.lag.ms'),
+    message_timestamp_before_max_ms: ofText('message.timestamp.before.max.ms'),
+    message_timestamp_after_max_ms: ofText('message.timestamp.after.max.ms'),
   };
 }
 
 /**
  * Returns `overrides` with `set` applied and `reset` removed. The key order is fixed, so that all brokers serialize
- * the result identically.
+ * the result identically. Setting or resetting an integer config also replaces its text form.
  */
 export function alterOverrides(
   overrides: TopicOverrides,
   set: TopicOverrides,
-  reset: readonly TopicConfigName[],
+  reset: readonly OverrideName[],
 ): TopicOverrides {
-  const after: Partial<Record<TopicConfigName, number>> = {};
-  for (const name of TOPIC_CONFIG_NAMES) {
-    const value = set[name] ?? (reset.includes(name) ? undefined : overrides[name]);
+  const after: Record<string, number | string> = {};
+  for (const name of OVERRIDE_NAMES) {
+    const primary = isKafkaConfigName(name) ? (integerName(name) ?? name) : name;
+    const value = set[primary] !== undefined || reset.includes(primary) ? set[name] : overrides[name];
     if (value !== undefined) after[name] = value;
   }
   return after;
@@ -191,18 +279,24 @@ export function featuresOf(overrides: TopicOverrides): Feature[] {
   const rows = TOPIC_CONFIG_NAMES.filter((name) => overrides[name] !== undefined).map(
     (name): TopicConfigRow => TOPIC_CONFIG[name],
   );
-  return rows.flatMap(({ feature }) => feature ?? []);
+  const features = rows.flatMap(({ feature }) => feature ?? []);
+  return Object.keys(overrides).some(isKafkaConfigName) ? [...features, 'textTopicConfigs'] : features;
 }
 
 /** Returns whether `value` contains only known config names with values in range. */
 export function isTopicOverrides(value: unknown): value is TopicOverrides {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
-  return Object.entries(value).every(
-    ([name, each]: [string, unknown]) =>
-      isTopicConfigName(name) && typeof each === 'number' && topicConfigProblem(name, each) === undefined,
+  return Object.entries(value).every(([name, each]: [string, unknown]) =>
+    isKafkaConfigName(name)
+      ? typeof each === 'string' && kafkaConfigProblem(KAFKA_TOPIC_CONFIG[name], each) === undefined
+      : isTopicConfigName(name) && typeof each === 'number' && topicConfigProblem(name, each) === undefined,
   );
 }
 
-export function isTopicConfigName(value: unknown): value is TopicConfigName {
+export function isOverrideName(value: unknown): value is OverrideName {
+  return isTopicConfigName(value) || isKafkaConfigName(value);
+}
+
+function isTopicConfigName(value: unknown): value is TopicConfigName {
   return TOPIC_CONFIG_NAMES.some((known) => known === value);
 }

@@ -31,6 +31,8 @@ export interface RecordBatchLimits {
   readonly recordsMax: number;
   /** Whether every record must have a key, as compacted topics require. */
   readonly needsKeys?: boolean | undefined;
+  /** Inclusive range of valid record timestamps. Records without a timestamp are always valid. */
+  readonly timestamps?: { readonly minMs: number; readonly maxMs: number } | undefined;
 }
 
 /**
@@ -53,7 +55,7 @@ export interface ValidatedRecords {
   readonly maxTimestampMs: number;
 }
 
-export interface AcceptedBatch extends ValidatedRecords, Pick<RecordBatchLimits, 'needsKeys'> {
+export interface AcceptedBatch extends ValidatedRecords, Pick<RecordBatchLimits, 'needsKeys' | 'timestamps'> {
   readonly header: BatchHeader;
 }
 
@@ -68,7 +70,8 @@ export type RecordBatchValidation = AcceptedBatch | RecordBatchRejection;
  */
 export function validateRecordBatch(batch: Uint8Array, limits: RecordBatchLimits): RecordBatchValidation {
   if (batch.length > limits.batchBytesMax) {
-    return reject('RECORD_BATCH_TOO_LARGE', 'the record batch exceeds the maximum batch size', {
+    const message = `the record batch exceeds the maximum batch size of ${limits.batchBytesMax} bytes, which is the lower of the topic's max.message.bytes and the broker's limit`;
+    return reject('RECORD_BATCH_TOO_LARGE', message, {
       size_bytes: batch.length,
       limit_bytes: limits.batchBytesMax,
     });
@@ -84,14 +87,16 @@ export function validateRecordBatch(batch: Uint8Array, limits: RecordBatchLimits
     checkCounts(header, limits) ??
     checkTimestamps(header);
   if (rejection !== undefined) return rejection;
-  const { needsKeys } = limits;
+  const { needsKeys, timestamps } = limits;
   if (header.compression !== 0) {
     // Estimate the maximum timestamp from the header. The base timestamp is the first record's timestamp.
     const maxTimestampMs = Math.max(header.baseTimestampMs, header.maxTimestampMs);
-    return { ok: true, header, needsKeys, maxTimestampMs };
+    return { ok: true, header, needsKeys, timestamps, maxTimestampMs };
   }
-  const result = validateRecords(batch, header, BATCH_HEADER_BYTES, needsKeys);
-  return result.ok ? { ok: true, header, needsKeys, maxTimestampMs: result.maxTimestampMs } : result;
+  const result = validateRecords(batch, header, BATCH_HEADER_BYTES, needsKeys, timestamps);
+  return result.ok
+    ? { ok: true, header, needsKeys, timestamps, maxTimestampMs: result.maxTimestampMs }
+    : result;
 }
 
 /**
@@ -185,6 +190,7 @@ export function validateRecords(
   header: BatchHeader,
   start = 0,
   needsKeys = false,
+  timestamps?: RecordBatchLimits['timestamps'],
 ): ValidatedRecords | RecordBatchRejection {
   const { recordCount, baseTimestampMs } = header;
   const keyless: number[] = [];
@@ -215,6 +221,11 @@ export function validateRecords(
     if (!isTimestamp(timestampMs)) {
       return corrupt('the timestamp of a record is out of range', { record: nth });
     }
+    if (timestamps !== undefined && timestampMs !== -1) {
+      const { minMs, maxMs } = timestamps;
+      if (timestampMs < minMs || timestampMs > maxMs)
+        return timestampRejected(nth, timestampMs, minMs, maxMs);
+    }
     if (timestampMs > maxTimestampMs) maxTimestampMs = timestampMs;
   }
   if (walk.remainingBytes > 0) {
@@ -228,6 +239,19 @@ export function validateRecords(
     });
   }
   return { ok: true, maxTimestampMs };
+}
+
+function timestampRejected(
+  record: number,
+  timestampMs: number,
+  minMs: number,
+  maxMs: number,
+): RecordBatchRejection {
+  const config = `message.timestamp.${timestampMs < minMs ? 'before' : 'after'}.max.ms`;
+  return corrupt(
+    `timestamp ${timestampMs} of record ${record} is outside the range ${minMs} to ${maxMs}, so the batch was not written: correct the timestamp or increase the topic's ${config}`,
+    { record, timestamp_ms: timestampMs },
+  );
 }
 
 function tooManyHeaders(headers: number): RecordBatchRejection {

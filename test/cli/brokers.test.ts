@@ -156,6 +156,7 @@ describe('topic reassign', () => {
   const topicOn = (...replicas: string[]) => ({
     topic: { topic: 't', topicId: '', partitions: [{ ...partition, replicas }] },
     config: [],
+    textConfig: {},
   });
   const moving = {
     topic: 't',

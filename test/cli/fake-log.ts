@@ -19,6 +19,7 @@ export async function startLog(partitionCount: number) {
     partitionLeader: () => leaderAt(broker.address, 1),
     describeTopic: () => ({
       config: [],
+      textConfig: {},
       topic: {
         topic: 'orders',
         partitions: logs.map((_, partition) => ({

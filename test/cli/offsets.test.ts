@@ -29,7 +29,7 @@ async function offsets(stored: readonly Partial<StoredOffset>[], ...args: string
     partitionLeader: () => leaderAt(broker.address, 1),
     metadata: () => ({ clusterId: 'c', controller: 'n1', brokers: [], topics: [TOPIC] }),
     describeTopic: ({ topic }) =>
-      topic === 't' ? { topic: TOPIC, config: [] } : fail('UNKNOWN_TOPIC_OR_PARTITION'),
+      topic === 't' ? { topic: TOPIC, config: [], textConfig: {} } : fail('UNKNOWN_TOPIC_OR_PARTITION'),
     listOffsets: ({ at, timestampMs }) => {
       if (at === OffsetPosition.EARLIEST) return { offset: LOG_START, term: 1 };
       const isFound = at === OffsetPosition.TIMESTAMP && timestampMs <= NEWEST_MS;

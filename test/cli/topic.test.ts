@@ -31,7 +31,7 @@ describe('topic and metadata', () => {
         partitions === 3 && replicationFactor === 2 && config['retention_ms'] === '5'
           ? { topic: ORDERS }
           : fail('INVALID_REQUEST'),
-      describeTopic: () => ({ topic: ORDERS, config: [RETENTION] }),
+      describeTopic: () => ({ topic: ORDERS, config: [RETENTION], textConfig: {} }),
       alterTopicConfig: (request) => {
         altered.push(request);
         return { config: [RETENTION] };

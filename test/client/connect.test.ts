@@ -228,7 +228,7 @@ describe('admin and offsets', () => {
     const topic = { topic: 'orders', topicId: 'id', partitions: [] };
     const broker = await startBroker({
       createTopic: ({ partitions }) => ({ topic: partitions === 4 ? topic : undefined }),
-      describeTopic: () => ({ topic, config: [RETENTION] }),
+      describeTopic: () => ({ topic, config: [RETENTION], textConfig: {} }),
       deleteTopic: () => ({}),
     });
     const client = await startClient([broker.address]);

@@ -84,6 +84,16 @@ describe('the configuration of a topic', () => {
     expect(configOf(ClusterState.fromJson(old.toJson()))).toEqual({});
   });
 
+  it('keeps text overrides in commands and snapshots', () => {
+    const set = { retention_ms: 5, 'retention.ms': '+5', 'segment.ms': '9' };
+    const command = { kind: 'alterTopicConfig', topic: 't', set, reset: ['flush.ms'] } as const;
+    const state = stateWith({ 'flush.ms': '1' });
+    state.apply(decodeCommand(encodeCommand(command)));
+    expect(configOf(ClusterState.fromJson(JSON.parse(JSON.stringify(state.toJson()))))).toEqual(set);
+    expect(effectiveTopicConfig(set).segment_ms).toBe(9);
+    expect(isTopicOverrides({ 'segment.ms': '0' })).toBe(false);
+  });
+
   it('is not altered for a topic that is gone', () => {
     const state = stateWith();
     state.apply({ kind: 'deleteTopic', topic: 't' });

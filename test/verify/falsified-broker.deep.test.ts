@@ -35,7 +35,7 @@ async function startLog({ append, fetched }: Falsehood = {}): Promise<FakeBroker
   const topicOf = (topic: string) => ({ topic, topicId: '', partitions: [partition] });
   const broker: FakeBroker = await startBroker({
     createTopic: ({ topic }) => ({ topic: topicOf((made = topic)) }),
-    describeTopic: () => ({ config: [], topic: topicOf(made) }),
+    describeTopic: () => ({ config: [], textConfig: {}, topic: topicOf(made) }),
     deleteTopic: () => ({}),
     partitionLeader: () => leaderAt(broker.address, 1),
     metadata: () => ({

@@ -143,6 +143,12 @@ export interface DescribeTopicRequest {
 export interface DescribeTopicResponse {
   topic: TopicMetadata | undefined;
   config: TopicConfigEntry[];
+  textConfig: { [key: string]: string };
+}
+
+export interface DescribeTopicResponse_TextConfigEntry {
+  key: string;
+  value: string;
 }
 
 export interface TopicConfigEntry {
@@ -950,7 +956,7 @@ export const DescribeTopicRequest: MessageFns<DescribeTopicRequest> = {
 };
 
 function createBaseDescribeTopicResponse(): DescribeTopicResponse {
-  return { topic: undefined, config: [] };
+  return { topic: undefined, config: [], textConfig: {} };
 }
 
 export const DescribeTopicResponse: MessageFns<DescribeTopicResponse> = {
@@ -961,6 +967,9 @@ export const DescribeTopicResponse: MessageFns<DescribeTopicResponse> = {
     for (const v of message.config) {
       TopicConfigEntry.encode(v!, writer.uint32(18).fork()).join();
     }
+    globalThis.Object.entries(message.textConfig).forEach(([key, value]: [string, string]) => {
+      DescribeTopicResponse_TextConfigEntry.encode({ key: key as any, value }, writer.uint32(26).fork()).join();
+    });
     return writer;
   },
 
@@ -993,6 +1002,17 @@ export const DescribeTopicResponse: MessageFns<DescribeTopicResponse> = {
             message.config.push(TopicConfigEntry.decode(reader, reader.uint32()));
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            const entry3 = DescribeTopicResponse_TextConfigEntry.decode(reader, reader.uint32());
+            if (entry3.value !== undefined) {
+              message.textConfig[entry3.key] = entry3.value;
+            }
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1014,6 +1034,82 @@ export const DescribeTopicResponse: MessageFns<DescribeTopicResponse> = {
       ? TopicMetadata.fromPartial(object.topic)
       : undefined;
     message.config = object.config?.map((e) => TopicConfigEntry.fromPartial(e)) || [];
+    message.textConfig = (globalThis.Object.entries(object.textConfig ?? {}) as [string, string][]).reduce(
+      (acc: { [key: string]: string }, [key, value]: [string, string]) => {
+        if (value !== undefined) {
+          acc[key] = globalThis.String(value);
+        }
+        return acc;
+      },
+      {},
+    );
+    return message;
+  },
+};
+
+function createBaseDescribeTopicResponse_TextConfigEntry(): DescribeTopicResponse_TextConfigEntry {
+  return { key: "", value: "" };
+}
+
+export const DescribeTopicResponse_TextConfigEntry: MessageFns<DescribeTopicResponse_TextConfigEntry> = {
+  encode(message: DescribeTopicResponse_TextConfigEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value !== "") {
+      writer.uint32(18).string(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DescribeTopicResponse_TextConfigEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDescribeTopicResponse_TextConfigEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<DescribeTopicResponse_TextConfigEntry>): DescribeTopicResponse_TextConfigEntry {
+    return DescribeTopicResponse_TextConfigEntry.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<DescribeTopicResponse_TextConfigEntry>): DescribeTopicResponse_TextConfigEntry {
+    const message = createBaseDescribeTopicResponse_TextConfigEntry();
+    message.key = object.key ?? "";
+    message.value = object.value ?? "";
     return message;
   },
 };

@@ -4,8 +4,13 @@
  */
 import { InvalidArgumentError } from 'commander';
 import { TOPIC_CONFIG_NAMES } from '../../client/index.js';
-import type { OutgoingHeader, TopicConfig, TopicConfigName } from '../../client/index.js';
-import { choiceOf, TOPIC_CHOICES } from '../../cluster/topic-config.js';
+import type { OutgoingHeader, TopicConfig, TopicConfigChange } from '../../client/index.js';
+import {
+  KAFKA_TOPIC_CONFIG,
+  kafkaConfigName,
+  kafkaConfigProblem,
+} from '../../cluster/kafka-topic-configs.js';
+import { choiceOf, overrideName, topicConfigName } from '../../cluster/topic-config.js';
 import { addressProblem, bootstrapBrokers, isBrokerName } from '../../base/config.js';
 
 /** Returns a parser for an integer from `min` to `max`, both inclusive. */
@@ -102,36 +107,41 @@ export function brokerNames(text: string): readonly string[] {
  * wins.
  */
 export function configEntries(text: string, before: TopicConfig | undefined): TopicConfig {
-  const [, key, value] = /^([^=]+)=([^=]+)$/.exec(text) ?? [];
+  const [, key, value] = /^([^=]+)=([^=]*)$/.exec(text) ?? [];
   if (key === undefined || value === undefined) {
     throw new InvalidArgumentError('It must be of the form NAME=VALUE.');
   }
   const name = configName(key);
-  return { ...before, [name]: configValue(name, value) };
+  const others = Object.entries(before ?? {}).filter(([other]) => overrideName(other) !== name);
+  return { ...Object.fromEntries(others), ...configValue(key, value) };
 }
 
-function configValue(name: TopicConfigName, text: string): number {
-  if (/^-?\d{1,16}$/.test(text)) return Number(text);
-  const value = choiceOf(name, text);
-  if (value !== undefined) return value;
-  const allowed = TOPIC_CHOICES[name]?.join(' or ') ?? 'an integer';
-  throw new InvalidArgumentError(`The value of ${name} must be ${allowed}.`);
+/** Prefers the integer form of a config, which brokers of every release accept. */
+function configValue(key: string, text: string): TopicConfig {
+  const name = topicConfigName(key);
+  if (name !== undefined) {
+    const value = /^-?\d+$/.test(text) ? Number(text) : choiceOf(name, text);
+    if (Number.isSafeInteger(value)) return Object.fromEntries([[name, value]]) as TopicConfig;
+  }
+  const kafkaName = kafkaConfigName(key);
+  if (kafkaName === undefined) throw new InvalidArgumentError(`The value of ${key} must be an integer.`);
+  const problem = kafkaConfigProblem(KAFKA_TOPIC_CONFIG[kafkaName], text);
+  if (problem === undefined) return { [kafkaName]: text };
+  throw new InvalidArgumentError(`The value of ${name ?? kafkaName} ${problem}.`);
 }
+
+type ConfigNames = NonNullable<TopicConfigChange['reset']>;
 
 /** Parses one topic config name and appends it to the previously parsed names. */
-export function configNames(
-  text: string,
-  before: readonly TopicConfigName[] = [],
-): readonly TopicConfigName[] {
+export function configNames(text: string, before: ConfigNames = []): ConfigNames {
   return [...before, configName(text)];
 }
 
-function configName(text: string): TopicConfigName {
-  const name = text.replaceAll('.', '_');
-  const known = TOPIC_CONFIG_NAMES.find((each) => each === name);
+function configName(text: string): ConfigNames[number] {
+  const known = overrideName(text);
   if (known !== undefined) return known;
   throw new InvalidArgumentError(
-    `"${text}" is not a topic config. Valid names: ${TOPIC_CONFIG_NAMES.join(', ')}.`,
+    `"${text}" is not a topic config. Valid names: ${TOPIC_CONFIG_NAMES.join(', ')}, and Kafka's topic configs.`,
   );
 }
 

@@ -3,10 +3,11 @@ import type { Command } from 'commander';
 import { configEntries, configNames, integer } from '../base/arguments.js';
 import { withClient, withClientFlags } from '../base/client-command.js';
 import type { Context } from '../base/client-command.js';
-import type { LogSummary, TopicConfig, TopicConfigName, TopicDescription } from '../../client/index.js';
+import type { LogSummary, TopicConfig, TopicConfigChange, TopicDescription } from '../../client/index.js';
 import type { CliIo } from '../base/io.js';
 import { configDocument, configSection, partitionSection, topicDocument } from '../reports/topic-report.js';
 import { addDeleteRecords, addReassign } from './replicas.js';
+import { textOverrides } from '../../cluster/topic-config.js';
 import { BROKERS_MAX, PARTITIONS_MAX } from '../../base/limits.js';
 
 const CONFIG_HELP =
@@ -23,7 +24,7 @@ interface CreateFlags {
 
 interface AlterFlags {
   readonly config?: TopicConfig;
-  readonly reset?: readonly TopicConfigName[];
+  readonly reset?: TopicConfigChange['reset'];
 }
 
 export function addTopicCommand(program: Command, io: CliIo): void {
@@ -98,8 +99,13 @@ function addAlter(topic: Command, io: CliIo): void {
       return withClient(io, command, async ({ client, print }) => {
         const change = { ...(config && { set: config }), ...(reset && { reset }) };
         const entries = await client.admin.alterTopicConfig(name, change);
-        const document = { topic: name, config: entries.map(configDocument) };
-        await print({ document, sections: [configSection(entries)] });
+        const text = textOverrides(config ?? {});
+        const document = {
+          topic: name,
+          config: entries.map(configDocument),
+          ...(Object.keys(text).length > 0 && { text_config: text }),
+        };
+        await print({ document, sections: [configSection(entries, text)] });
       });
     });
 }
@@ -131,11 +137,15 @@ function printTopic({ print }: Context, topic: TopicDescription, logs: readonly 
     sections: [
       partitionSection([topic]),
       { name: 'log', head, rows: sizes.map((size) => Object.values(size)) },
-      configSection(topic.config),
+      configSection(topic.config, topic.textConfig),
     ],
   });
 }
 
 function documentOf(topic: TopicDescription) {
-  return { ...topicDocument(topic), config: topic.config.map(configDocument) };
+  return {
+    ...topicDocument(topic),
+    config: topic.config.map(configDocument),
+    ...(topic.textConfig && { text_config: topic.textConfig }),
+  };
 }

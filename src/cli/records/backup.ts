@@ -14,6 +14,7 @@ import type {
   ReadableRecord,
   TopicConfig,
 } from '../../client/index.js';
+import { overrideName } from '../../cluster/topic-config.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { jsonBytes } from '../base/output.js';
 import { storedOffsets } from './stored-offsets.js';
@@ -100,8 +101,10 @@ export async function exportCluster(
   const partitions: PartitionRef[] = [];
   for (const { topic, partitionCount, replicationFactor } of summaries) {
     if (names.length > 0 && !names.includes(topic)) continue;
-    const { config } = await client.admin.describeTopic(topic);
-    const set = config.filter(({ source }) => source === 'TOPIC').map(({ name, value }) => [name, value]);
+    const { config, textConfig = {} } = await client.admin.describeTopic(topic);
+    const asText = new Set<string | undefined>(Object.keys(textConfig).map(overrideName));
+    const integers = config.filter(({ name, source }) => source === 'TOPIC' && !asText.has(name));
+    const set = [...integers.map(({ name, value }) => [name, value]), ...Object.entries(textConfig)];
     const sizes = { partitions: partitionCount, replication_factor: replicationFactor };
     await write(line({ kind: 'topic', topic, ...sizes, config: Object.fromEntries(set) as TopicConfig }));
     for (let partition = 0; partition < partitionCount; partition++) partitions.push({ topic, partition });

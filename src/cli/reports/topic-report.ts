@@ -23,9 +23,13 @@ export function configDocument({ name, value, source, unit }: TopicConfigEntry) 
   return { name, value: TOPIC_CHOICES[name]?.[value] ?? value, source, unit };
 }
 
-/** Returns a table with one row per topic config. */
-export function configSection(config: readonly TopicConfigEntry[]): Section {
+/** Returns a table with one row per integer config, followed by one row per text override. */
+export function configSection(
+  config: readonly TopicConfigEntry[],
+  textConfig: Readonly<Record<string, string>> = {},
+): Section {
   const rows = config.map((entry) => Object.values(configDocument(entry)));
+  for (const [name, value] of Object.entries(textConfig)) rows.push([name, value, 'TOPIC', 'text']);
   return { name: 'config', head: ['name', 'value', 'source', 'unit'], rows };
 }
 

@@ -33,7 +33,12 @@ export async function describeTopic(
     route: session.anyBroker(),
     options,
   });
-  return { ...toTopic(response.topic), config: response.config.map(toEntry) };
+  const { config, textConfig } = response;
+  return {
+    ...toTopic(response.topic),
+    config: config.map(toEntry),
+    ...(Object.keys(textConfig).length > 0 && { textConfig }),
+  };
 }
 
 /** Sets or resets topic configs. The request is idempotent. */
@@ -62,12 +67,13 @@ export async function alterTopicConfig(
  * Converts topic configs to their wire format. The broker validates the names and the range of each value.
  *
  * @param field Argument name to use in error messages.
- * @throws BellwetherError INVALID_REQUEST if a value is not an integer of at least -1.
+ * @throws BellwetherError INVALID_REQUEST if a value is neither an integer of at least -1 nor a string for a Kafka name.
  */
 export function toWireConfig(field: string, config: TopicConfig): Record<string, string> {
   checkObject(field, config);
   const entries = Object.entries(config).map(([name, value]) => {
-    const checked = checkedOption(`${field}.${name}`, value, NO_LIMIT, Number.MAX_SAFE_INTEGER);
+    if (typeof value === 'string' && (name.includes('.') || name === 'preallocate')) return [name, value];
+    const checked = checkedOption(`${field}.${name}`, value as number, NO_LIMIT, Number.MAX_SAFE_INTEGER);
     return [name, String(checked)];
   });
   return Object.fromEntries(entries) as Record<string, string>;

@@ -23,7 +23,7 @@ export const TOPIC_CONFIG_NAMES = [
  * - `retention_ms`: maximum age of a record, based on its timestamp. -1 means no limit. Defaults to 604800000 (7
  *   days).
  * - `segment_bytes`: size of a log segment, from 1 MiB to 2147483647. Defaults to 64 MiB.
- * - `max_message_bytes`: maximum size of a record batch, from 61 to 1048576. Defaults to 1048576.
+ * - `max_message_bytes`: maximum size of a record batch, capped at 1048576, which is the default.
  * - `min_insync_replicas`: minimum number of in-sync replicas for a produce request with acks 'all', from 1 to 7. A
  *   value above the replication factor is rejected. Defaults to 1.
  * - `offsets_retention_ms`: retention time of a committed offset, measured from the consumer group's last commit to
@@ -41,8 +41,16 @@ export const TOPIC_CONFIG_NAMES = [
  */
 export type TopicConfigName = (typeof TOPIC_CONFIG_NAMES)[number];
 
-/** Topic config values by name. Omitted configs are left unchanged. */
-export type TopicConfig = Readonly<Partial<Record<TopicConfigName, number>>>;
+/** Name of a Kafka topic config, such as `segment.ms` or `compression.type`. */
+export type KafkaTopicConfigName = `${string}.${string}` | 'preallocate';
+
+/**
+ * Topic config values by name. Omitted configs are left unchanged. A config with a Kafka name takes a string in
+ * Kafka's format.
+ */
+export type TopicConfig = Readonly<
+  Partial<Record<TopicConfigName, number>> & Partial<Record<KafkaTopicConfigName, string | number>>
+>;
 
 /** Effective value and source of one topic config. */
 export interface TopicConfigEntry {
@@ -61,8 +69,12 @@ export interface TopicConfigEntry {
 
 /** Partitions and configs of a topic. */
 export interface TopicDescription extends TopicInfo {
-  /** All configs of the topic, including defaults, in a fixed order. */
+  /** All integer configs of the topic, including defaults, in a fixed order. */
   readonly config: readonly TopicConfigEntry[];
+  /**
+   * Overrides that `config` cannot represent exactly, by Kafka name, as they were given. Absent if there are none.
+   */
+  readonly textConfig?: Readonly<Record<string, string>>;
 }
 
 /** Changes to apply with `Admin.alterTopicConfig`. */
@@ -70,5 +82,5 @@ export interface TopicConfigChange {
   /** Configs to override, with their new values. */
   readonly set?: TopicConfig;
   /** Configs to reset to their defaults. */
-  readonly reset?: readonly TopicConfigName[];
+  readonly reset?: readonly (TopicConfigName | KafkaTopicConfigName)[];
 }

@@ -1,6 +1,7 @@
 import { LIMITS } from '../../broker/base/limits.js';
-import { TOPIC_CONFIG_NAMES } from '../../cluster/topic-config.js';
+import { kafkaConfigProblem, long } from '../../cluster/kafka-topic-configs.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
+import { invalid } from '../../service/call/fields.js';
 import { ALTER_CONFIGS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS } from '../protocol/admin-apis.js';
 import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { type RequestContext, serve } from './handler.js';
@@ -10,7 +11,7 @@ import {
   updateListConfig,
   describeTopicConfigs,
   type DescribedConfig,
-  namesOf,
+  type KafkaConfig,
   readOnly,
   settingsOf,
 } from './topic-configs.js';
@@ -27,9 +28,9 @@ const OPERATIONS: readonly number[] = Object.values(OPERATION);
 async function brokerConfigs({ service, caller }: RequestContext): Promise<DescribedConfig[]> {
   const { defaultPartitions } = await service.describeMembers(caller, {}, CALL);
   return [
-    readOnly('auto.create.topics.enable', 'true'),
-    readOnly('default.replication.factor', '3'),
-    readOnly('num.partitions', String(defaultPartitions)),
+    readOnly('auto.create.topics.enable', true),
+    readOnly('default.replication.factor', 3),
+    readOnly('num.partitions', defaultPartitions),
   ];
 }
 
@@ -61,7 +62,31 @@ async function each<R extends Resource, T extends object>(
 
 function checkTopic({ resourceType }: Resource): void {
   if (resourceType === RESOURCE.TOPIC) return;
-  throw new BellwetherError('INVALID_REQUEST', 'only topic configs can be altered');
+  throw new BellwetherError('INVALID_REQUEST', 'only topic and broker configs are supported');
+}
+
+/** The broker configs that `kafka-reassign-partitions` sets and deletes. */
+const BROKER_THROTTLES = [
+  'leader.replication.throttled.rate',
+  'follower.replication.throttled.rate',
+  'replica.alter.log.dirs.io.max.bytes.per.second',
+];
+const THROTTLE_RATE = long(0n, 0n);
+
+/** Validates a change to broker configs. Only replication throttles are accepted, and they are not stored. */
+function checkBrokerThrottles(configs: readonly KafkaConfig[]): object {
+  checkConfigCount(configs);
+  for (const { name, value } of configs) {
+    const field = `config.${name.slice(0, 100)}`;
+    if (!BROKER_THROTTLES.includes(name))
+      throw invalid(
+        field,
+        'broker configs cannot be altered at runtime: restart the broker with new settings',
+      );
+    const problem = value ? kafkaConfigProblem(THROTTLE_RATE, value.trim()) : undefined;
+    if (problem !== undefined) throw invalid(field, problem, value);
+  }
+  return {};
 }
 
 export const describeConfigs = serve(DESCRIBE_CONFIGS, async ({ resources }, context) => ({
@@ -77,8 +102,8 @@ export const describeConfigs = serve(DESCRIBE_CONFIGS, async ({ resources }, con
         return { configs: settings.filter(({ name }) => names?.includes(name) ?? true) };
       }
       checkTopic({ resourceType, resourceName: topic });
-      const { config } = await context.service.describeTopic(context.caller, { topic }, CALL);
-      return { configs: describeTopicConfigs(config, names) };
+      const { overrides } = await context.service.describeTopic(context.caller, { topic }, CALL);
+      return { configs: describeTopicConfigs(overrides, names) };
     },
     { configs: [] },
   ),
@@ -90,11 +115,10 @@ export const alterConfigs = serve(ALTER_CONFIGS, async ({ resources, validateOnl
     context,
     resources,
     async ({ configs, ...resource }) => {
+      if (resource.resourceType === RESOURCE.BROKER) return checkBrokerThrottles(configs);
       checkTopic(resource);
       const set = settingsOf(configs);
-      const named = Object.keys(set).map((name) => name.replaceAll('.', '_'));
-      const reset = TOPIC_CONFIG_NAMES.filter((name) => !named.includes(name));
-      return alter(context, { topic: resource.resourceName, set, reset, isDryRun: validateOnly });
+      return alter(context, { topic: resource.resourceName, set, reset: 'others', isDryRun: validateOnly });
     },
     {},
   ),
@@ -107,6 +131,7 @@ export const incrementalAlterConfigs = serve(
       context,
       resources,
       async ({ configs, ...resource }) => {
+        if (resource.resourceType === RESOURCE.BROKER) return checkBrokerThrottles(configs);
         checkTopic(resource);
         checkConfigCount(configs);
         const topic = resource.resourceName;
@@ -118,11 +143,11 @@ export const incrementalAlterConfigs = serve(
         }
         const of = (operation: number) =>
           configs.filter(({ configOperation }) => configOperation === operation);
-        const { config } = await context.service.describeTopic(context.caller, { topic }, CALL);
-        const added = of(OPERATION.APPEND).map((each) => updateListConfig(config, each, 'add'));
-        const taken = of(OPERATION.SUBTRACT).map((each) => updateListConfig(config, each, 'take'));
+        const { overrides } = await context.service.describeTopic(context.caller, { topic }, CALL);
+        const added = of(OPERATION.APPEND).map((each) => updateListConfig(overrides, each, 'append'));
+        const taken = of(OPERATION.SUBTRACT).map((each) => updateListConfig(overrides, each, 'subtract'));
         const set = settingsOf([...of(OPERATION.SET), ...added, ...taken]);
-        const reset = namesOf(of(OPERATION.DELETE));
+        const reset = of(OPERATION.DELETE).map(({ name }) => name);
         return alter(context, { topic, set, reset, isDryRun: validateOnly });
       },
       {},
@@ -134,6 +159,6 @@ async function alter(
   { service, caller }: RequestContext,
   request: Parameters<RequestContext['service']['alterTopicConfig']>[1],
 ): Promise<object> {
-  await service.alterTopicConfig(caller, request, CALL);
+  await service.alterTopicConfig(caller, { ...request, isKafka: true }, CALL);
   return {};
 }

@@ -1,128 +1,41 @@
-/** Translates between Kafka topic configs and Bellwether topic configs. */
+/** Converts topic configs to and from the formats of Kafka's admin APIs. */
 
-import { choiceOf, TOPIC_CHOICES, type TopicConfigName } from '../../cluster/topic-config.js';
-import { BellwetherError } from '../../errors/bellwether-error.js';
-import type { Setting, Settings } from '../../service/topics/settings.js';
+import {
+  KAFKA_CONFIG_NAMES,
+  KAFKA_TOPIC_CONFIG,
+  type KafkaConfigRow,
+  isKafkaConfigName,
+  listItems,
+} from '../../cluster/kafka-topic-configs.js';
+import { textOverride, TOPIC_CONFIG, type TopicOverrides } from '../../cluster/topic-config.js';
+import { invalid } from '../../service/call/fields.js';
+import type { Settings } from '../../service/topics/settings.js';
 
-/** Maximum number of configs for one topic in a request. Kafka has about 40 topic configs. */
+/** Maximum number of configs for one resource in a request. Kafka has about 40 topic configs. */
 const CONFIGS_MAX = 200;
 
 /** Kafka's ConfigSource, which identifies the origin of a config value. */
 const SOURCE = { TOPIC: 1, DEFAULT: 5 } as const;
 /** Kafka's ConfigType. */
-const TYPE = { STRING: 2, LONG: 5, DOUBLE: 6, LIST: 7 } as const;
-
-const INT64_MAX = '9223372036854775807';
-
-/**
- * Kafka topic configs that have no effect in Bellwether. The values are the Kafka defaults, which tools expect to
- * see. Setting a different value succeeds but is ignored. The configs in `FIXED_CONFIGS` reject a different value,
- * because accepting it would imply a feature that the broker lacks.
- */
-const IGNORED_CONFIGS: Readonly<Record<string, string>> = {
-  'compression.type': 'producer',
-  'file.delete.delay.ms': '60000',
-  'flush.messages': INT64_MAX,
-  'flush.ms': INT64_MAX,
-  'index.interval.bytes': '4096',
-  'max.compaction.lag.ms': INT64_MAX,
-  'message.timestamp.after.max.ms': INT64_MAX,
-  'message.timestamp.before.max.ms': INT64_MAX,
-  preallocate: 'false',
-  'segment.index.bytes': '10485760',
-  'segment.jitter.ms': '0',
-  'segment.ms': '604800000',
-  'unclean.leader.election.enable': 'false',
-};
-const FIXED_CONFIGS = ['unclean.leader.election.enable'];
-
-const PERCENT = 100;
-
-/** Converts between the Kafka string value of a config and the integer that Bellwether stores. */
-interface ConfigConverter {
-  readonly name: TopicConfigName;
-  readonly type: number;
-  readonly bounds: string;
-  textOf(value: number): string;
-  /** Parses a Kafka config value. Returns undefined if the value is invalid. */
-  valueOf(text: string): number | undefined;
-}
-
-/** Converters by Kafka config name. */
-const CONVERTERS: Readonly<Record<string, ConfigConverter>> = {
-  'cleanup.policy': choice('cleanup_policy', TYPE.LIST),
-  'message.timestamp.type': choice('message_timestamp_type', TYPE.STRING),
-  'min.cleanable.dirty.ratio': {
-    name: 'min_cleanable_dirty_percent',
-    type: TYPE.DOUBLE,
-    bounds: 'must be between 0 and 1',
-    textOf: (value) => String(value / PERCENT),
-    valueOf: (text) => {
-      const ratio = text.trim() === '' ? Number.NaN : Number(text);
-      return ratio >= 0 && ratio <= 1 ? Math.round(ratio * PERCENT) : undefined;
-    },
-  },
-};
-
-function choice(name: TopicConfigName, type: number): ConfigConverter {
-  const words = TOPIC_CHOICES[name] ?? [];
-  return {
-    name,
-    type,
-    bounds: `must be one of ${words.join('; ')}`,
-    textOf: (value) => words[value] ?? '',
-    valueOf: (text) => choiceOf(name, text),
-  };
-}
+const TYPE = { boolean: 1, string: 2, int: 3, long: 5, double: 6, list: 7 } as const;
 
 export interface KafkaConfig {
   readonly name: string;
   readonly value?: string | undefined;
 }
 
-/**
- * Converts Kafka configs to the names and values that the service layer accepts.
- *
- * @throws BellwetherError INVALID_REQUEST if a value is invalid
- */
-export function settingsOf(settings: readonly KafkaConfig[]): Settings {
-  checkConfigCount(settings);
+/** Converts a list of Kafka configs to values by name. Configs with a null value are omitted. */
+export function settingsOf(configs: readonly KafkaConfig[]): Settings {
+  checkConfigCount(configs);
   return Object.fromEntries(
-    settings.flatMap(({ name, value }) => {
-      const fixed = IGNORED_CONFIGS[name];
-      if (fixed !== undefined && FIXED_CONFIGS.includes(name) && value !== undefined && value !== fixed) {
-        throw invalid(name, `only the value ${fixed} is supported`);
-      }
-      if (fixed !== undefined || value === undefined) return [];
-      const converter = CONVERTERS[name];
-      const setting: readonly [string, string | number] =
-        converter === undefined ? [name, value] : [converter.name, valueOf(name, converter, value)];
-      return [setting];
-    }),
+    configs.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value]])),
   );
 }
 
-/** @throws BellwetherError INVALID_REQUEST if a request lists too many configs for one topic. */
+/** @throws BellwetherError INVALID_REQUEST if a request lists too many configs for one resource. */
 export function checkConfigCount({ length }: readonly KafkaConfig[]): void {
   if (length > CONFIGS_MAX)
-    throw invalid('count', `a topic accepts at most ${String(CONFIGS_MAX)} configs per request`);
-}
-
-/** Returns the Bellwether names of the given Kafka configs, omitting configs that have no effect. */
-export function namesOf(settings: readonly KafkaConfig[]): string[] {
-  const known = settings.filter(({ name }) => IGNORED_CONFIGS[name] === undefined);
-  return known.map(({ name }) => CONVERTERS[name]?.name ?? name);
-}
-
-function valueOf(name: string, converter: ConfigConverter, text: string): number {
-  const value = converter.valueOf(text);
-  if (value === undefined) throw invalid(name, converter.bounds);
-  return value;
-}
-
-function invalid(name: string, problem: string): BellwetherError {
-  const field = `config.${name}`;
-  return new BellwetherError('INVALID_REQUEST', `${field}: ${problem}`, { metadata: { field } });
+    throw invalid('config.count', `a resource accepts at most ${String(CONFIGS_MAX)} configs per request`);
 }
 
 export interface DescribedConfig {
@@ -141,45 +54,49 @@ export interface DescribedConfig {
  * @throws BellwetherError INVALID_REQUEST if the config is not a list
  */
 export function updateListConfig(
-  settings: readonly Setting[],
+  overrides: TopicOverrides,
   { name, value = '' }: KafkaConfig,
-  change: 'add' | 'take',
+  change: 'append' | 'subtract',
 ): KafkaConfig {
-  const [known] = describeTopicConfigs(settings, [name]);
-  if (known?.configType !== TYPE.LIST)
-    throw invalid(name, 'is not a list, so APPEND and SUBTRACT are not supported');
-  const changed = value.split(',').map((word) => word.trim());
-  const others = known.value.split(',').filter((word) => !changed.includes(word));
-  return { name, value: [...others, ...(change === 'add' ? changed : [])].join() };
+  if (!isKafkaConfigName(name) || KAFKA_TOPIC_CONFIG[name].type !== 'list')
+    throw invalid(`config.${name.slice(0, 100)}`, 'is not a list, so APPEND and SUBTRACT are not supported');
+  const current = textOverride(overrides, name) ?? KAFKA_TOPIC_CONFIG[name].default;
+  if (change === 'append') return { name, value: listItems(`${current},${value}`).join() };
+  const removed = new Set(listItems(value));
+  const remaining = listItems(current).filter((item) => !removed.has(item));
+  return { name, value: remaining.join() };
 }
 
 /** Returns a topic's configs in DescribeConfigs format, filtered by `names` if given. */
 export function describeTopicConfigs(
-  settings: readonly Setting[],
-  names: readonly string[] | undefined,
+  overrides: TopicOverrides,
+  names?: readonly string[],
 ): DescribedConfig[] {
-  const own = settings.map(({ name: ownName, value, isSet }) => {
-    const [kafkaName, converter] = Object.entries(CONVERTERS).find(([, { name }]) => name === ownName) ?? [];
-    const text = converter?.textOf(value) ?? String(value);
-    const source = isSet ? SOURCE.TOPIC : SOURCE.DEFAULT;
-    return toConfigEntry(
-      kafkaName ?? ownName.replaceAll('_', '.'),
-      text,
-      source,
-      converter?.type ?? TYPE.LONG,
-    );
-  });
-  const others = Object.entries(IGNORED_CONFIGS).map(([name, value]) => readOnly(name, value));
-  return [...own, ...others].filter(({ name }) => names?.includes(name) ?? true);
+  const configs = KAFKA_CONFIG_NAMES.map((name) =>
+    toConfigEntry(name, KAFKA_TOPIC_CONFIG[name], textOverride(overrides, name)),
+  );
+  const offsetsRetention = toConfigEntry(
+    'offsets.retention.ms',
+    { type: 'long', default: String(TOPIC_CONFIG.offsets_retention_ms.default) },
+    overrides.offsets_retention_ms?.toString(),
+  );
+  return [...configs, offsetsRetention].filter(({ name }) => names?.includes(name) ?? true);
 }
 
-/** Returns the DescribeConfigs entry for a read-only config. */
-export function readOnly(name: string, value: string): DescribedConfig {
-  const type = /^\d+$/.test(value) ? TYPE.LONG : TYPE.STRING;
-  return { ...toConfigEntry(name, value, SOURCE.DEFAULT, type), readOnly: true };
+/** Returns the DescribeConfigs entry for a read-only broker config. */
+export function readOnly(name: string, value: number | boolean): DescribedConfig {
+  const type = typeof value === 'number' ? 'int' : 'boolean';
+  return { ...toConfigEntry(name, { type, default: String(value) }, undefined), readOnly: true };
 }
 
-function toConfigEntry(name: string, value: string, source: number, configType: number): DescribedConfig {
+function toConfigEntry(
+  name: string,
+  row: Pick<KafkaConfigRow, 'type' | 'default'>,
+  override: string | undefined,
+): DescribedConfig {
+  const value = override ?? row.default;
+  const source = override === undefined ? SOURCE.DEFAULT : SOURCE.TOPIC;
   const synonyms = [{ name, value, source }];
+  const configType = TYPE[row.type];
   return { name, value, readOnly: false, configSource: source, isSensitive: false, synonyms, configType };
 }

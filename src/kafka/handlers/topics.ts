@@ -7,7 +7,7 @@ import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { type RequestContext, serve } from './handler.js';
 import { distinct, mapInSlices } from './slices.js';
 import type { ValueOf } from '../protocol/schema.js';
-import { settingsOf } from './topic-configs.js';
+import { describeTopicConfigs, settingsOf } from './topic-configs.js';
 import { CREATE_TOPICS, DELETE_TOPICS } from '../protocol/topic-apis.js';
 
 /** Sentinel value for the partition count or replication factor. It means that the broker's default applies. */
@@ -56,16 +56,17 @@ async function createOneTopic(
     replicationFactor: replicationFactor === DEFAULT ? undefined : replicationFactor,
     assignments: assignments.length === 0 ? undefined : await replicasOf(assignments, context),
     config: settingsOf(configs),
+    isKafka: true,
     awaitsLeaders: true,
     isDryRun,
   };
-  const { topicId, partitions } = await service.createTopic(caller, request, { timeoutMs });
+  const { topicId, partitions, overrides } = await service.createTopic(caller, request, { timeoutMs });
   return {
     topicId,
     errorCode: KAFKA_ERROR.NONE,
     numPartitions: partitions.length,
     replicationFactor: partitions[0]?.replicas.length ?? DEFAULT,
-    configs: [],
+    configs: describeTopicConfigs(overrides),
   };
 }
 

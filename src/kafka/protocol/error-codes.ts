@@ -33,6 +33,7 @@ export const KAFKA_ERROR = {
   TOPIC_AUTHORIZATION_FAILED: 29,
   GROUP_AUTHORIZATION_FAILED: 30,
   CLUSTER_AUTHORIZATION_FAILED: 31,
+  INVALID_TIMESTAMP: 32,
   UNSUPPORTED_SASL_MECHANISM: 33,
   ILLEGAL_SASL_STATE: 34,
   UNSUPPORTED_VERSION: 35,
@@ -259,6 +260,7 @@ const FIELD_CODES: Readonly<Record<string, number>> = {
   note: KAFKA_ERROR.OFFSET_METADATA_TOO_LARGE,
   regex: KAFKA_ERROR.INVALID_REGULAR_EXPRESSION,
   set: KAFKA_ERROR.INVALID_CONFIG,
+  reset: KAFKA_ERROR.INVALID_CONFIG,
 };
 
 /** Kafka error codes for authorization failures, keyed by resource type. */
@@ -285,6 +287,8 @@ function specificErrorCode(error: BellwetherError, operation: KafkaOperation): n
     const isAhead = Number(metadata['expected_term']) > Number(metadata['term']);
     return isAhead ? KAFKA_ERROR.UNKNOWN_LEADER_EPOCH : KAFKA_ERROR.FENCED_LEADER_EPOCH;
   }
+  if (reason === 'CORRUPT_RECORD_BATCH' && metadata['timestamp_ms'] !== undefined)
+    return KAFKA_ERROR.INVALID_TIMESTAMP;
   // The network can cause a checksum mismatch, so return the retriable CORRUPT_MESSAGE for a mismatch. For a
   // malformed batch, return the non-retriable INVALID_RECORD, because clients would otherwise retry for minutes.
   if (reason === 'CORRUPT_RECORD_BATCH' && metadata['crc'] !== undefined) return KAFKA_ERROR.CORRUPT_MESSAGE;

@@ -8,6 +8,7 @@ import {
   TopicConfigSource,
   UnreadyReason,
 } from '../../../gen/bellwether/v1/admin_service.js';
+import { textOverrides } from '../../cluster/topic-config.js';
 import type { Service } from '../../service/service.js';
 import type { Setting } from '../../service/topics/settings.js';
 import { type AdapterOptions, adaptUnary, type ServiceHandlers } from '../adapt.js';
@@ -41,7 +42,8 @@ function topicHandlers(service: Service, options: AdapterOptions): Pick<Handlers
         replicationFactor: undefinedIfDefault(replicationFactor),
       };
       const request = { topic, ...counts, config, awaitsLeaders: true };
-      return { topic: await service.createTopic(caller, request, call) };
+      const { overrides: _, ...created } = await service.createTopic(caller, request, call);
+      return { topic: created };
     }, options),
 
     deleteTopic: adaptUnary(async (request, caller, call) => {
@@ -56,8 +58,8 @@ function topicHandlers(service: Service, options: AdapterOptions): Pick<Handlers
     }, options),
 
     describeTopic: adaptUnary(async (request, caller, call) => {
-      const { topic, config } = await service.describeTopic(caller, request, call);
-      return { topic, config: config.map(settingToWire) };
+      const { topic, config, overrides } = await service.describeTopic(caller, request, call);
+      return { topic, config: config.map(settingToWire), textConfig: textOverrides(overrides) };
     }, options),
 
     alterTopicConfig: adaptUnary(async (request, caller, call) => {

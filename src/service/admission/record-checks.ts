@@ -71,7 +71,7 @@ export class RecordChecks {
     const options = { rules: 'produce', flow: group, checkCancelled } as const;
     const records = await this.#decompress(batch.subarray(BATCH_HEADER_BYTES), header.compression, options);
     if (records === undefined) return maxTimestampMs;
-    const verdict = validateRecords(records, header, 0, accepted.needsKeys);
+    const verdict = validateRecords(records, header, 0, accepted.needsKeys, accepted.timestamps);
     if (!verdict.ok) throw invalidBatchError(verdict);
     return verdict.maxTimestampMs;
   }

@@ -11,7 +11,7 @@ import { stampAppendTime, stampMaxTimestamp } from '../../records/batch-encode.j
 import { validateRecordBatch } from '../../records/batch-validate.js';
 import { asOffset, type Offset } from '../../records/offset.js';
 import { WriteTimes } from '../../metrics/write-phases.js';
-import { hasAppendTimes, isCompacted } from '../../cluster/topic-config.js';
+import { hasAppendTimes, isCompacted, timestampRange } from '../../cluster/topic-config.js';
 import { LIMITS } from '../../broker/base/limits.js';
 import type { Acks, Fetched, PartitionHost, Produced } from '../../broker/partition/partition-host.js';
 import type { Reservation } from '../admission/produce-queue.js';
@@ -222,6 +222,7 @@ async function write(
     batchBytesMax: Math.min(BATCH_BYTES_MAX, config.max_message_bytes),
     recordsMax: BATCH_RECORDS_MAX,
     needsKeys: isCompacted(config),
+    timestamps: timestampRange(config, broker.clock),
   });
   if (!verdict.ok) throw invalidBatchError(verdict);
   const { header } = verdict;

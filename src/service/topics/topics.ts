@@ -5,10 +5,16 @@ import { unknownTopic } from '../../broker/base/errors.js';
 import { LIMITS } from '../../broker/base/limits.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { submitCommand } from '../../broker/metadata/submit.js';
+import { hasFeature } from '../../base/feature-level.js';
+import { isKafkaConfigName } from '../../cluster/kafka-topic-configs.js';
 import type { TopicState } from '../../cluster/cluster-types.js';
 import {
+  alterOverrides,
   effectiveTopicConfig,
   featuresOf,
+  integerOverrides,
+  OVERRIDE_NAMES,
+  overrideName,
   type TopicConfig,
   type TopicOverrides,
 } from '../../cluster/topic-config.js';
@@ -21,7 +27,14 @@ import { waitForBrokers } from './available-brokers.js';
 import { checkInt, checkTopicName, internalTopicError, invalid } from '../call/fields.js';
 import { type Assignments, checkAssignments, assignReplicas } from './replica-assignment.js';
 import type { Call } from '../call/operation.js';
-import { checkedNames, checkedSettings, describeSettings, type Setting, type Settings } from './settings.js';
+import {
+  checkCompactionLags,
+  checkedNames,
+  checkedSettings,
+  describeSettings,
+  type Setting,
+  type Settings,
+} from './settings.js';
 import { TopicDescriber, type TopicDescription } from './topic-description.js';
 import type { TopicsBroker } from './topics-broker.js';
 
@@ -32,7 +45,15 @@ export interface TopicRequest {
   readonly topic: string;
 }
 
-export interface CreateTopicRequest extends TopicRequest {
+interface TopicConfigRequest extends TopicRequest {
+  /**
+   * Whether the request uses the Kafka protocol. Enumerated values must then be names. Until the feature level
+   * supports text configs, they are dropped instead of rejected, because release 0.2.0 accepts and ignores them.
+   */
+  readonly isKafka?: boolean | undefined;
+}
+
+export interface CreateTopicRequest extends TopicConfigRequest {
   /** Number of partitions. Defaults to the broker's default partition count, or 1 if none is configured. */
   readonly partitions?: number | undefined;
   /** Number of replicas per partition. Defaults to 3, or to the number of brokers if that is lower. */
@@ -62,13 +83,14 @@ export async function createTopic(
   broker: TopicsBroker,
   request: CreateTopicRequest,
   { clientState, timeoutMs }: Call,
-): Promise<TopicDescription> {
+): Promise<TopicDescription & { readonly overrides: TopicOverrides }> {
   const { topic, awaitsLeaders = false } = request;
   checkTopicName(topic);
   checkInt('partitions', request.partitions, 1, PARTITIONS_MAX);
   checkInt('replication_factor', request.replicationFactor, 1, BROKERS_MAX);
-  const config = checkedSettings('config', request.config ?? {});
-  checkLevelOf(broker, config);
+  const given = checkedSettings('config', request.config ?? {}, request.isKafka);
+  checkCompactionLags('config', given);
+  const config = storableOverrides(broker, given, request);
   const leftMs = countdown(broker.clock, timeoutMs);
   // Spend at most half of the timeout waiting for brokers. The controller command needs the remaining time, because
   // its outcome is unknown if it times out.
@@ -77,7 +99,7 @@ export async function createTopic(
       ? groupsTopicAssignments(broker, request)
       : await assignmentsOf(broker, request, timeoutMs / 2);
   checkMinInSync('config', config, replicationFactor);
-  if (request.isDryRun === true) return plannedTopic(broker, topic, assignments);
+  if (request.isDryRun === true) return { ...plannedTopic(broker, topic, assignments), overrides: config };
   const command = { kind: 'createTopic', topic, replicationFactor, assignments, config } as const;
   if (topic === GROUPS_TOPIC) await broker.coordinator.topic.ensureListed(leftMs());
   else await submitCommand(broker, command, leftMs());
@@ -85,7 +107,7 @@ export async function createTopic(
   // Wait for leaders for at most half of the remaining time. The topic has been created, so the request must not
   // fail with a timeout.
   if (awaitsLeaders) await waitForLeaders(broker, created, Math.min(LIMITS.leaderWaitMsMax, leftMs() / 2));
-  return new TopicDescriber(broker, clientState).describe(created);
+  return { ...(await new TopicDescriber(broker, clientState).describe(created)), overrides: created.config };
 }
 
 async function assignmentsOf(
@@ -230,10 +252,10 @@ export async function deleteTopic(
   await submitCommand(broker, { kind: 'deleteTopic', topic }, timeoutMs);
 }
 
-export interface AlterTopicConfigRequest extends TopicRequest {
+export interface AlterTopicConfigRequest extends TopicConfigRequest {
   readonly set?: Settings | undefined;
-  /** Names of the topic configs to reset to their defaults. */
-  readonly reset?: readonly string[] | undefined;
+  /** Names of the topic configs to reset to their defaults, or `others` for all that are not in `set`. */
+  readonly reset?: readonly string[] | 'others' | undefined;
   /** Whether to validate the request without changing the topic config. */
   readonly isDryRun?: boolean | undefined;
 }
@@ -246,10 +268,19 @@ export async function alterTopicConfig(
 ): Promise<Setting[]> {
   const { topic } = request;
   checkTopicName(topic);
-  const set = checkedSettings('set', request.set ?? {});
-  const reset = checkedNames('reset', request.reset ?? [], set);
-  checkLevelOf(broker, set);
-  const { partitions = [] } = broker.cluster.state.topics.get(topic) ?? {};
+  const given = checkedSettings('set', request.set ?? {}, request.isKafka);
+  const names =
+    request.reset === 'others'
+      ? OVERRIDE_NAMES.filter((name) => overrideName(name) === name && given[name] === undefined)
+      : checkedNames('reset', request.reset ?? [], given);
+  const set = storableOverrides(broker, given, request);
+  const reset = names.filter((name) => !isKafkaConfigName(name) || !lacksTextConfigs(broker));
+  if (reset.some(isKafkaConfigName))
+    broker.metadataBarrier.checkFeature('textTopicConfigs', 'to reset this topic config');
+  const { partitions = [], config = {} } = broker.cluster.state.topics.get(topic) ?? {};
+  // Concurrent requests can leave conflicting lags. That must not block changes to other configs.
+  if (set.min_compaction_lag_ms !== undefined || set['max.compaction.lag.ms'] !== undefined)
+    checkCompactionLags('set', alterOverrides(config, set, reset));
   const replicaCounts = partitions.map(({ replicas, target = replicas }) => target.length);
   checkMinInSync('set', set, Math.min(...replicaCounts));
   if (request.isDryRun !== true) {
@@ -267,12 +298,17 @@ export async function describeTopic(
   broker: TopicsBroker,
   { topic }: TopicRequest,
   { clientState, signal }: Call,
-): Promise<{ readonly topic: TopicDescription; readonly config: Setting[] }> {
+): Promise<{
+  readonly topic: TopicDescription;
+  readonly config: Setting[];
+  readonly overrides: TopicOverrides;
+}> {
   checkTopicName(topic);
   const known = knownTopic(broker, topic);
   return {
     topic: await new TopicDescriber(broker, clientState, signal).describe(known),
     config: describeSettings(known.config),
+    overrides: known.config,
   };
 }
 
@@ -352,14 +388,25 @@ export function configOf(broker: TopicsBroker, topic: string): TopicConfig {
   return effectiveTopicConfig(broker.cluster.state.topics.get(topic)?.config ?? {});
 }
 
+/** Returns whether the cluster's feature level is known, and too low to store text configs. */
+function lacksTextConfigs({ cluster, metadataBarrier }: TopicsBroker): boolean {
+  return metadataBarrier.isPassed && !hasFeature(cluster.state, 'textTopicConfigs');
+}
+
 /**
- * Checks that the cluster's feature level supports every topic config in `set`.
+ * Returns the overrides to store, after checking that the cluster's feature level supports them.
  *
  * @throws BellwetherError FEATURE_LEVEL_TOO_LOW
  */
-function checkLevelOf(broker: TopicsBroker, set: TopicOverrides): void {
+function storableOverrides(
+  broker: TopicsBroker,
+  given: TopicOverrides,
+  { isKafka }: TopicConfigRequest,
+): TopicOverrides {
+  const set = isKafka === true && lacksTextConfigs(broker) ? integerOverrides(given) : given;
   for (const feature of featuresOf(set))
     broker.metadataBarrier.checkFeature(feature, 'to set this topic config');
+  return set;
 }
 
 /**

@@ -68,7 +68,7 @@ describe('AlterTopicConfig', () => {
   it.each([
     ['set.retention_ms', { set: { retention_ms: '-2' } }],
     ['set.retention_ms', { set: { retention_ms: 'a day' } }],
-    ['set.max_message_bytes', { set: { max_message_bytes: '1048577' } }],
+    ['set.max_message_bytes', { set: { max_message_bytes: '2147483648' } }],
     ['set.compression', { set: { compression: '1' } }],
     ['reset.compression', { reset: ['compression'] }],
     ['reset.retention_ms', { set: { retention_ms: '1' }, reset: ['retention.ms'] }],
