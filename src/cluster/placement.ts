@@ -15,6 +15,9 @@ import type { ClusterState } from './cluster-state.js';
 /** Default replication factor of a new topic. A smaller cluster uses its number of brokers instead. */
 export const REPLICATION_FACTOR_DEFAULT = 3;
 
+export const TWO_REPLICAS_WARNING =
+  'a partition with 2 replicas is unavailable when either broker is down, because Raft needs a majority: use 3 replicas';
+
 /** Returns the active brokers. Those in `first` come first, in that order. */
 export function activeBrokers({ brokers }: ClusterState, first: readonly BrokerId[] = []): BrokerId[] {
   return [...new Set([...first, ...brokers.keys()])].filter((id) => brokers.get(id)?.status === 'ACTIVE');

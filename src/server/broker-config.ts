@@ -61,6 +61,10 @@ export interface BrokerConfig {
   readonly consoleHosts?: readonly string[] | undefined;
   /** Default number of partitions for new topics. Defaults to 1. */
   readonly defaultPartitions?: number | undefined;
+  /** Whether a Kafka Metadata request can create a missing topic. Defaults to true. */
+  readonly autoCreateTopics?: boolean | undefined;
+  /** Minimum replication factor of new topics. Lower requests are rounded up. Defaults to 1. */
+  readonly minReplicationFactor?: number | undefined;
   /**
    * Inter-broker addresses by broker ID. To bootstrap a cluster, list all brokers, including this broker, with the
    * preferred controller first and the rest in preference order. To join a cluster, list the seed brokers to
@@ -268,6 +272,8 @@ const brokerSchema = z
     console: z.enum(['off', 'read', 'manage'], 'must be "off", "read" or "manage"').default('read'),
     consoleHosts: consoleHosts.optional(),
     defaultPartitions: partitions.default(1),
+    autoCreateTopics: toggle.unwrap().default(true),
+    minReplicationFactor: integer(1, BROKERS_MAX).default(1),
     peers,
     join: toggle,
     data: text.min(1, 'must not be empty'),

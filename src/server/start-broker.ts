@@ -372,6 +372,8 @@ function brokerOptions(
       return outside.addresses;
     },
     defaultPartitions: config.defaultPartitions,
+    autoCreateTopics: config.autoCreateTopics,
+    minReplicationFactor: config.minReplicationFactor,
     peerAddress: reachable(peers.address),
     peerAddresses,
     rack: config.rack,

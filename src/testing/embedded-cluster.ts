@@ -78,6 +78,10 @@ export interface EmbeddedClusterOptions {
   readonly allowPlaintext?: boolean;
   /** Default partition count for new topics. The default is the same as for `bellwether serve`. */
   readonly defaultPartitions?: number;
+  /** Whether a Kafka Metadata request can create a missing topic. Defaults to true. */
+  readonly autoCreateTopics?: boolean | undefined;
+  /** Minimum replication factor of new topics. Lower requests are rounded up. Defaults to 1. */
+  readonly minReplicationFactor?: number | undefined;
   /**
    * Access mode of the web console. Setting this option enables the HTTP listener. By default, the listener is
    * disabled.
@@ -286,6 +290,8 @@ function bindOne(
       featureLevel: options.featureLevel,
       featureLevelDelayMs: options.featureLevelDelayMs,
       defaultPartitions: options.defaultPartitions,
+      autoCreateTopics: options.autoCreateTopics,
+      minReplicationFactor: options.minReplicationFactor,
     },
     bootstrap: options.brokers,
     log,

@@ -49,7 +49,7 @@ describe('topic and metadata', () => {
     expect(await topic('create', 'orders', ...flags)).toEqual({
       exitCode: EXIT_CODE.done,
       stdout: partition,
-      stderr: '',
+      stderr: expect.stringMatching(/^bellwether: warning: a partition with 2 replicas .*\n$/) as unknown,
     });
     expect((await topic('describe', 'orders')).stdout).toBe(
       `partition\t${partition}config\tretention_ms\t5\tTOPIC\tms\n`,

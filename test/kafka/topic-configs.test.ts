@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { connect } from '../../src/client/index.js';
 import {
   ALTER_CONFIGS,
+  DELETE_RECORDS,
   DESCRIBE_CONFIGS,
   INCREMENTAL_ALTER_CONFIGS,
 } from '../../src/kafka/protocol/admin-apis.js';
@@ -166,6 +167,19 @@ it("caps max.message.bytes at the broker's batch limit", async () => {
   const topic = await open('large');
   await topic.create({ 'max.message.bytes': '10000000' });
   expect((await topic.produce([1], 1_048_576))?.errorCode).toBe(10);
+});
+
+it('deletes records only if the cleanup policy includes delete', async () => {
+  const topic = await open('compacted');
+  await topic.create({ 'cleanup.policy': 'compact' });
+  const deleteRecords = async () => {
+    const topics = [{ name: 'compacted', partitions: [{ partitionIndex: 0, offset: -1 }] }];
+    return (await topic.client.ask(DELETE_RECORDS, 1, { topics, timeoutMs: 5_000 })).topics[0]?.partitions[0]
+      ?.errorCode;
+  };
+  expect(await deleteRecords()).toBe(44);
+  await topic.alter({ 'cleanup.policy': 'compact,delete' });
+  expect(await deleteRecords()).toBe(0);
 });
 
 it('stores no text configs at feature level 2', async () => {

@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import {
   CREATE_PARTITIONS,
   DESCRIBE_CONFIGS,
+  ELECT_LEADERS,
   INCREMENTAL_ALTER_CONFIGS,
 } from '../../src/kafka/protocol/admin-apis.js';
 import { METADATA, PRODUCE } from '../../src/kafka/protocol/apis.js';
@@ -23,8 +24,8 @@ beforeAll(async () => {
 
 afterAll(() => cluster.close());
 
-async function open(): Promise<RawClient> {
-  const client = await RawClient.open(cluster.brokers[0]?.kafkaAddress ?? '');
+async function open({ brokers } = cluster): Promise<RawClient> {
+  const client = await RawClient.open(brokers[0]?.kafkaAddress ?? '');
   onTestFinished(() => client.close());
   return client;
 }
@@ -158,4 +159,37 @@ it.each([
   const name = how.replaceAll(' ', '-');
   expect(await create(client, name, replicas, first)).toBe(39);
   expect(await create(client, name, [[1]])).toBe(0);
+});
+
+it('reports an unknown partition in ElectLeaders', async () => {
+  const client = await open();
+  await create(client, 'elected', [[1]]);
+  const topicPartitions = [{ topic: 'elected', partitions: [7] }];
+  const response = await client.ask(ELECT_LEADERS, 1, { electionType: 0, topicPartitions, timeoutMs: 5_000 });
+  expect(response.replicaElectionResults[0]?.partitionResult).toMatchObject([
+    { partitionId: 7, errorCode: 3 },
+  ]);
+});
+
+it('applies the topic creation settings, and warns about topics with two replicas', async () => {
+  const strict = await startEmbeddedCluster({
+    brokers: ['n1', 'n2'],
+    autoCreateTopics: false,
+    minReplicationFactor: 2,
+  });
+  onTestFinished(() => strict.close());
+  const client = await open(strict);
+  const sdk = await connect({ brokers: strict.brokers.map(({ address }) => address) });
+  onTestFinished(() => sdk.close());
+  const warnings = async () =>
+    (await sdk.admin.describeHealth())
+      .flatMap((each) => each.warnings)
+      .filter((each) => each.includes('factor 2'));
+
+  expect(await replicasOf(client, 'missing')).toEqual([]);
+  expect(await create(client, 'manual', [[1]])).toBe(39);
+  expect(await warnings()).toEqual([]);
+  const { partitions } = await sdk.admin.createTopic('rounded', { replicationFactor: 1 });
+  expect(partitions[0]?.replicas).toHaveLength(2);
+  await expect.poll(warnings).toEqual([expect.stringContaining('topics with replication factor 2: 1;')]);
 });

@@ -42,6 +42,10 @@ export interface BrokerOptions extends FeatureLevelOptions {
   readonly outside?: ExternalAddresses | undefined;
   /** Default number of partitions for new topics (Kafka: `num.partitions`). Defaults to 1. */
   readonly defaultPartitions?: number | undefined;
+  /** Whether a Kafka Metadata request can create a missing topic. Defaults to true. */
+  readonly autoCreateTopics?: boolean | undefined;
+  /** Minimum replication factor of new topics. Lower requests are rounded up. Defaults to 1. */
+  readonly minReplicationFactor?: number | undefined;
   readonly rack: string;
   /**
    * Super users (Kafka: `super.users`). They have all permissions. Authorization is enabled only if at least one

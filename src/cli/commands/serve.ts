@@ -33,7 +33,7 @@ export function addServeCommand(program: Command, io: CliIo): void {
     )
     .option('--data <dir>', 'data directory; must not be shared with another broker')
     .option('--join', 'join an existing cluster instead of bootstrapping a new one from --peers');
-  addTuningOptions(addListenerOptions(serveCommand))
+  addTuningOptions(addTopicOptions(addListenerOptions(serveCommand)))
     .option('--tls-dir <dir>', 'enable TLS with the ca.crt, broker.crt and broker.key in this directory')
     .option('--require-tls', 'fail to start if a non-loopback listener would accept plaintext connections')
     .option('--allow-plaintext', 'with --tls-dir, also accept plaintext connections while migrating to TLS')
@@ -46,7 +46,6 @@ export function addServeCommand(program: Command, io: CliIo): void {
       '--console-hosts <name,...>',
       'additional host names that the web console accepts, such as the host name of a reverse proxy',
     )
-    .option('--default-partitions <n>', 'default number of partitions for new topics (default 1)')
     .option(
       '--cluster <name>',
       `cluster name; startup fails if the data directory has a different cluster name (default ${DEFAULT_CLUSTER_NAME})`,
@@ -243,4 +242,17 @@ async function check(io: CliIo, { config, effectiveSettings, warnings }: Gathere
   const rows = effectiveSettings.map(({ name, value, from }) => [name, value, from]);
   const section = { name: 'setting', head: ['setting', 'value', 'from'], rows };
   await print(io.stdout, 'table', { document: effectiveSettings, sections: [section] });
+}
+
+function addTopicOptions(command: Command): Command {
+  return command
+    .option('--default-partitions <n>', 'default number of partitions for new topics (default 1)')
+    .option(
+      '--auto-create-topics <true|false>',
+      'let Kafka clients create topics by using them (default true)',
+    )
+    .option(
+      '--min-replication-factor <n>',
+      'round the replication factor of new topics up to this value (default 1)',
+    );
 }

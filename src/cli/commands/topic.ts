@@ -7,6 +7,7 @@ import type { LogSummary, TopicConfig, TopicConfigChange, TopicDescription } fro
 import type { CliIo } from '../base/io.js';
 import { configDocument, configSection, partitionSection, topicDocument } from '../reports/topic-report.js';
 import { addDeleteRecords, addReassign } from './replicas.js';
+import { TWO_REPLICAS_WARNING } from '../../cluster/placement.js';
 import { textOverrides } from '../../cluster/topic-config.js';
 import { BROKERS_MAX, PARTITIONS_MAX } from '../../base/limits.js';
 
@@ -84,6 +85,8 @@ function addCreate(topic: Command, io: CliIo): void {
         });
         const topic = await context.client.admin.describeTopic(name);
         await context.print({ document: documentOf(topic), sections: [partitionSection([topic])] });
+        if (topic.partitions[0]?.replicas.length === 2)
+          await io.stderr.write(`bellwether: warning: ${TWO_REPLICAS_WARNING}\n`);
       }),
     );
 }

@@ -1,5 +1,6 @@
 import { LIMITS } from '../../broker/base/limits.js';
 import { kafkaConfigProblem, long } from '../../cluster/kafka-topic-configs.js';
+import { REPLICATION_FACTOR_DEFAULT } from '../../cluster/placement.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { invalid } from '../../service/call/fields.js';
 import { ALTER_CONFIGS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS } from '../protocol/admin-apis.js';
@@ -26,10 +27,14 @@ const OPERATIONS: readonly number[] = Object.values(OPERATION);
 
 /** Returns the read-only broker configs that Kafka tools commonly request. */
 async function brokerConfigs({ service, caller }: RequestContext): Promise<DescribedConfig[]> {
-  const { defaultPartitions } = await service.describeMembers(caller, {}, CALL);
+  const { defaultPartitions, autoCreateTopics, minReplicationFactor } = await service.describeMembers(
+    caller,
+    {},
+    CALL,
+  );
   return [
-    readOnly('auto.create.topics.enable', true),
-    readOnly('default.replication.factor', 3),
+    readOnly('auto.create.topics.enable', autoCreateTopics),
+    readOnly('default.replication.factor', Math.max(REPLICATION_FACTOR_DEFAULT, minReplicationFactor)),
     readOnly('num.partitions', defaultPartitions),
   ];
 }

@@ -28,7 +28,7 @@ interface RequestedTopic {
 
 /**
  * Handles Metadata, which returns brokers, topics and partition leaders. Missing topics are created if the request
- * allows auto-creation.
+ * and the broker allow auto-creation.
  */
 export const metadata = serve(METADATA, async (request, context) => {
   const { service, caller, version } = context;
@@ -48,7 +48,10 @@ export const metadata = serve(METADATA, async (request, context) => {
     .catch(() => []);
   const waitedMs = performance.now() - startMs;
   if (waitedMs >= LEADER_WAIT_MS) connection.leaderWaitFromMs = performance.now() + LEADER_WAIT_BACKOFF_MS;
-  const mayCreate = version < 4 || request.allowAutoTopicCreation;
+  const mayCreate =
+    (version < 4 || request.allowAutoTopicCreation) &&
+    found.some(isMissing) &&
+    (await service.describeMembers(caller, {}, call)).autoCreateTopics;
   const topics: (TopicDescription | BellwetherError)[] = [...found];
   const missing = new Map<number, TopicDescription | BellwetherError>();
   topics.forEach((each, at) => {

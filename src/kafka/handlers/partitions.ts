@@ -68,7 +68,7 @@ export const deleteRecords = serve(DELETE_RECORDS, async ({ topics, timeoutMs },
         const before = offset === ALL_RECORDS ? undefined : offset;
         lowWatermark = await service.deleteRecords(
           caller,
-          { topic, partition, before },
+          { topic, partition, before, needsDeletePolicy: true },
           callOptions(timeoutMs),
         );
       });
@@ -173,22 +173,17 @@ export const electLeaders = serve(ELECT_LEADERS, async ({ topicPartitions, timeo
       }
       const { topic, partitions } = found;
       const asked = partitions.filter(({ partition }) => requested?.get(topic)?.has(partition) ?? true);
-      return {
-        topic,
-        partitionResult: await mapInSlices(
-          context,
-          asked,
-          async ({ partition, leader, replicas: [target] }) => {
-            if (leader === target)
-              return { partitionId: partition, errorCode: KAFKA_ERROR.ELECTION_NOT_NEEDED };
-            const move = { topic, partition, target };
-            const outcome = await outcomeOf('partitions', () =>
-              service.transferLeadership(caller, move, call),
-            );
-            return { partitionId: partition, ...outcome };
-          },
-        ),
-      };
+      const existing = new Set(asked.map(({ partition }) => partition));
+      const unknown = [...(requested?.get(topic) ?? [])]
+        .filter((partitionId) => !existing.has(partitionId))
+        .map((partitionId) => ({ partitionId, errorCode: KAFKA_ERROR.UNKNOWN_TOPIC_OR_PARTITION }));
+      const elected = await mapInSlices(context, asked, async ({ partition, leader, replicas: [target] }) => {
+        if (leader === target) return { partitionId: partition, errorCode: KAFKA_ERROR.ELECTION_NOT_NEEDED };
+        const move = { topic, partition, target };
+        const outcome = await outcomeOf('partitions', () => service.transferLeadership(caller, move, call));
+        return { partitionId: partition, ...outcome };
+      });
+      return { topic, partitionResult: [...elected, ...unknown] };
     }),
   };
 });

@@ -7,6 +7,8 @@ import type { BrokerId } from '../../raft/types.js';
 import { checkCount, checkTopicName } from '../call/fields.js';
 import type { Call } from '../call/operation.js';
 import type { AdvertisedListeners } from '../call/advertised-listeners.js';
+import { isInternalTopic } from '../../base/internal-topics.js';
+import { TWO_REPLICAS_WARNING } from '../../cluster/placement.js';
 import { TopicDescriber, type TopicDescription } from '../topics/topic-description.js';
 import { defaultPartitions, knownTopic, sortedTopics } from '../topics/topics.js';
 import type { ClusterBroker } from './cluster-broker.js';
@@ -45,6 +47,9 @@ export interface Members {
   readonly controller: BrokerId;
   /** Default partition count for topics created through this broker. */
   readonly defaultPartitions: number;
+  /** Whether a Kafka Metadata request to this broker can create a missing topic. */
+  readonly autoCreateTopics: boolean;
+  readonly minReplicationFactor: number;
 }
 
 export interface Metadata extends Members {
@@ -57,6 +62,8 @@ export function describeMembers(broker: ClusterBroker, _: unknown, { advertisedL
     brokers: knownBrokers(broker, advertisedListeners),
     controller: controllerOf(broker).controller,
     defaultPartitions: defaultPartitions(broker),
+    autoCreateTopics: broker.options.autoCreateTopics ?? true,
+    minReplicationFactor: broker.options.minReplicationFactor ?? 1,
   };
 }
 
@@ -178,11 +185,22 @@ export function describeHealth({
       ...(options.warnings?.() ?? []),
       ...neverJoined(cluster),
       ...pendingMigration({ cluster, table }),
+      ...twoReplicaTopics(cluster),
       ...[...conditions.degradations.values()].map((text) => `degraded: ${text}`),
     ],
     diskFreeBytes: Number.isFinite(disk.space.freeBytes) ? disk.space.freeBytes : undefined,
     certificatesEndMs: options.certificateExpiryMs?.(),
   };
+}
+
+/** Only the controller returns this warning. It names no topics, because the caller may not be allowed to see them. */
+function twoReplicaTopics({ state, group }: ClusterBroker['cluster']): string[] {
+  if (group.raft.role !== 'leader') return [];
+  const { length } = [...state.topics.values()].filter(
+    ({ topic, partitions }) =>
+      !isInternalTopic(topic) && partitions.some(({ replicas, target = replicas }) => target.length === 2),
+  );
+  return length === 0 ? [] : [`topics with replication factor 2: ${String(length)}; ${TWO_REPLICAS_WARNING}`];
 }
 
 /** Only the controller returns this warning, so that it appears once. */

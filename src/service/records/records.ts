@@ -11,14 +11,19 @@ import { stampAppendTime, stampMaxTimestamp } from '../../records/batch-encode.j
 import { validateRecordBatch } from '../../records/batch-validate.js';
 import { asOffset, type Offset } from '../../records/offset.js';
 import { WriteTimes } from '../../metrics/write-phases.js';
-import { hasAppendTimes, isCompacted, timestampRange } from '../../cluster/topic-config.js';
+import {
+  deletesOldRecords,
+  hasAppendTimes,
+  isCompacted,
+  timestampRange,
+} from '../../cluster/topic-config.js';
 import { LIMITS } from '../../broker/base/limits.js';
 import type { Acks, Fetched, PartitionHost, Produced } from '../../broker/partition/partition-host.js';
 import type { Reservation } from '../admission/produce-queue.js';
 import type { ProducerIdentity } from '../admission/producer-ids.js';
 import { invalidBatchError } from '../admission/record-checks.js';
 import { notEnoughInSync } from '../../broker/base/errors.js';
-import { checkInt, checkOffset, checkPartitionRef, internalTopicError } from '../call/fields.js';
+import { checkInt, checkOffset, checkPartitionRef, internalTopicError, invalid } from '../call/fields.js';
 import { applyThrottle } from '../call/throttle.js';
 import { assignmentOf, confirmedReplica, type LeaderRef, leaderReplica } from '../call/leader-replica.js';
 import type { Call, PartitionRef } from '../call/operation.js';
@@ -415,6 +420,8 @@ export async function endOfEpoch(
 export interface DeleteRecordsRequest extends PartitionRef {
   /** Records below this offset are deleted. Defaults to the high watermark, which deletes all committed records. */
   readonly before?: number | undefined;
+  /** Whether to reject the request unless the topic's cleanup policy includes `delete`, as Kafka does. */
+  readonly needsDeletePolicy?: boolean | undefined;
 }
 
 /**
@@ -432,6 +439,8 @@ export async function deleteRecords(
   const { before } = request;
   checkPartitionRef(request);
   checkOffset('before_offset', before);
+  if (request.needsDeletePolicy === true && !deletesOldRecords(configOf(broker, request.topic)))
+    throw invalid('cleanup_policy', 'must include delete to delete records');
   return leaderReplica(broker, request).deleteRecords(
     before === undefined ? 'all' : asOffset(before),
     timeoutMs,

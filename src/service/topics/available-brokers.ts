@@ -34,12 +34,13 @@ export async function waitForBrokers(
   timeoutMs: number,
 ): Promise<AvailableBrokers> {
   const { clock, cluster } = broker;
+  const { minReplicationFactor: minimum = 1 } = broker.options;
   const deadlineMs = clock.monotonicMs() + timeoutMs;
   for (;;) {
     const active = activeBrokers(cluster.state, broker.options.bootstrap);
     const awaited = awaitedBrokers(broker);
     const all = active.length + awaited.length;
-    const replicationFactor = requested ?? Math.max(1, Math.min(REPLICATION_FACTOR_DEFAULT, all));
+    const replicationFactor = Math.max(minimum, requested ?? Math.min(REPLICATION_FACTOR_DEFAULT, all));
     if (replicationFactor <= active.length) return { replicationFactor, active };
     if (cluster.state.topics.has(topic)) {
       throw new BellwetherError('TOPIC_ALREADY_EXISTS', `topic ${topic} already exists`, {
@@ -50,7 +51,7 @@ export async function waitForBrokers(
     const next = asLogIndex(cluster.appliedIndex + 1);
     if (replicationFactor > all || leftMs <= 0 || !(await cluster.applied(next, leftMs))) {
       if (cluster.state.clusterId === '') throw broker.notControllerError();
-      throw tooFewBrokers(replicationFactor, active.length, replicationFactor > all ? [] : awaited);
+      throw tooFewBrokers(replicationFactor, active.length, replicationFactor > all ? [] : awaited, minimum);
     }
   }
 }
@@ -68,15 +69,21 @@ function awaitedBrokers({ cluster }: TopicsBroker): BrokerId[] {
   return [...unregistered, ...withoutDisk.map(({ id }) => id)];
 }
 
-function tooFewBrokers(requested: number, active: number, awaited: readonly BrokerId[]): BellwetherError {
+function tooFewBrokers(
+  requested: number,
+  active: number,
+  awaited: readonly BrokerId[],
+  minimum: number,
+): BellwetherError {
   const missing = awaited.join(', ');
   const advice =
     missing === ''
       ? ''
       : `; ${missing} did not join in time: start the missing brokers or use a replication factor of at most ${String(active)}`;
+  const origin = minimum > 1 && requested === minimum ? ' (--min-replication-factor)' : '';
   return new BellwetherError(
     'INVALID_REPLICATION_FACTOR',
-    `replication factor ${String(requested)} is larger than the number of active brokers (${String(active)})${advice}`,
+    `replication factor ${String(requested)}${origin} is larger than the number of active brokers (${String(active)})${advice}`,
     {
       metadata: {
         replication_factor: String(requested),

@@ -6,4 +6,4 @@ import type { CallBroker } from '../call/call-broker.js';
 
 export type TopicsBroker = CallBroker &
   Submitter &
-  Pick<Broker, 'checkMetadataCurrent' | 'coordinator' | 'isAlive' | 'liveness'>;
+  Pick<Broker, 'checkMetadataCurrent' | 'coordinator' | 'isAlive' | 'liveness' | 'log'>;

@@ -19,7 +19,7 @@ import {
   type TopicOverrides,
 } from '../../cluster/topic-config.js';
 import { groupsTopicReplicationFactor, placeGroupsTopic } from '../../cluster/groups-topic-replicas.js';
-import { activeBrokers } from '../../cluster/placement.js';
+import { activeBrokers, TWO_REPLICAS_WARNING } from '../../cluster/placement.js';
 import { GROUPS_TOPIC, GROUPS_TOPIC_PARTITIONS, isInternalTopic } from '../../base/internal-topics.js';
 import { BROKERS_MAX, PARTITIONS_MAX } from '../../base/limits.js';
 import type { Access } from '../call/access.js';
@@ -104,6 +104,8 @@ export async function createTopic(
   if (topic === GROUPS_TOPIC) await broker.coordinator.topic.ensureListed(leftMs());
   else await submitCommand(broker, command, leftMs());
   const created = knownTopic(broker, topic);
+  if (replicationFactor === 2 && !isInternalTopic(topic))
+    broker.log(`created a topic with replication factor 2; ${TWO_REPLICAS_WARNING}`, { topic }, 'warn');
   // Wait for leaders for at most half of the remaining time. The topic has been created, so the request must not
   // fail with a timeout.
   if (awaitsLeaders) await waitForLeaders(broker, created, Math.min(LIMITS.leaderWaitMsMax, leftMs() / 2));
@@ -116,7 +118,11 @@ async function assignmentsOf(
   timeoutMs: number,
 ): Promise<{ readonly replicationFactor: number; readonly assignments: Assignments }> {
   if (chosen !== undefined) {
-    return { replicationFactor: checkAssignments(broker, chosen), assignments: chosen };
+    const replicationFactor = checkAssignments(broker, chosen);
+    const { minReplicationFactor: minimum = 1 } = broker.options;
+    if (replicationFactor >= minimum) return { replicationFactor, assignments: chosen };
+    const problem = `must list at least ${String(minimum)} brokers for each partition (--min-replication-factor)`;
+    throw invalid('replicas', problem, replicationFactor);
   }
   const replicas = { topic, replicationFactor: requested };
   const { replicationFactor, active } = await waitForBrokers(broker, replicas, timeoutMs);
