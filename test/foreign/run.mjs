@@ -22,9 +22,11 @@ import { kafkaTools } from './suites/kafka-tools.mjs';
 import { kcat } from './suites/kcat.mjs';
 import { librdkafka } from './suites/librdkafka.mjs';
 import { nodeRdkafka } from './suites/node-rdkafka.mjs';
+import { schemas } from './suites/schemas.mjs';
 import { streams } from './suites/streams.mjs';
 
 const SUITES = {
+  schemas,
   kcat,
   groups,
   'kafka-tools': kafkaTools,
