@@ -40,6 +40,8 @@ const FEATURE_LEVELS = {
   groupCoordinator: 3,
   /** Topic configs are stored as text if an integer config cannot represent them. */
   textTopicConfigs: 3,
+  /** A new broker can get Kafka node ID 0. */
+  nodeIdZero: 3,
 } as const;
 
 export type Feature = keyof typeof FEATURE_LEVELS;

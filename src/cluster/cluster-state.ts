@@ -88,13 +88,13 @@ export class ClusterState {
 
   /**
    * Returns a broker's Kafka node ID. If the metadata does not store node IDs yet, returns the broker's future node
-   * ID.
+   * ID, which can be 0 only if `allowsZero` is true.
    */
-  brokerNumber(id: BrokerId): number {
+  brokerNumber(id: BrokerId, allowsZero = false): number {
     const kept = this.#tables.brokerNumbers.get(id);
     if (kept !== undefined) return kept;
     const numbers = new BrokerNumbers();
-    for (const each of this.brokers.keys()) numbers.add(each);
+    for (const each of this.brokers.keys()) numbers.add(each, allowsZero);
     return numbers.get(id) ?? 0;
   }
 
@@ -210,7 +210,7 @@ export class ClusterState {
           changes: [],
         };
       case 'raiseFeatureLevel':
-        tables.raiseFeatureLevel(command.level);
+        tables.raiseFeatureLevel(command.level, command.allowsNodeIdZero);
         return accepted();
       case 'offsetsMigrated':
         for (const group of command.groups) tables.unmigrated.delete(group);

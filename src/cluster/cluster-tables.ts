@@ -125,17 +125,18 @@ export class ClusterTables {
 
   putBroker(broker: BrokerRegistration): ClusterChange {
     this.brokers.set(broker.id, broker);
-    if (hasFeature(this, 'brokerNumbers')) this.brokerNumbers.add(broker.id);
+    if (hasFeature(this, 'brokerNumbers')) this.brokerNumbers.add(broker.id, hasFeature(this, 'nodeIdZero'));
     return { kind: 'brokerChanged', broker };
   }
 
-  raiseFeatureLevel(level: number): void {
+  raiseFeatureLevel(level: number, allowsNodeIdZero = false): void {
     const hadCoordinator = hasFeature(this, 'groupCoordinator');
     this.featureLevel = Math.max(this.featureLevel, level);
     if (hasFeature(this, 'initialLeaders')) {
       this.firstFoundedGroup = Math.min(this.firstFoundedGroup, this.nextGroup);
     }
-    if (hasFeature(this, 'brokerNumbers')) for (const id of this.brokers.keys()) this.brokerNumbers.add(id);
+    if (hasFeature(this, 'brokerNumbers'))
+      for (const id of this.brokers.keys()) this.brokerNumbers.add(id, allowsNodeIdZero);
     if (!hadCoordinator && hasFeature(this, 'groupCoordinator')) {
       for (const group of this.byGroup.keys()) this.unmigrated.add(group);
     }

@@ -147,6 +147,11 @@ export interface TakeProducerIds {
 export interface RaiseFeatureLevel {
   readonly kind: 'raiseFeatureLevel';
   readonly level: number;
+  /**
+   * Whether a registered broker without a stored Kafka node ID can get 0. Set only in a new cluster, because clients of
+   * an upgraded cluster already know its node IDs. Requires the `nodeIdZero` feature at `level`.
+   */
+  readonly allowsNodeIdZero?: true;
 }
 
 /** Records that the group coordinator has imported the committed offsets of these partitions. Idempotent. */
@@ -306,7 +311,7 @@ const FIELDS: {
     firstWrites: (value) => Array.isArray(value) && value.every(isFirstWriteReport),
   },
   takeProducerIds: { count: isCount },
-  raiseFeatureLevel: { level: isCount },
+  raiseFeatureLevel: { level: isCount, allowsNodeIdZero: (value) => value === undefined || value === true },
   offsetsMigrated: { groups: (value) => Array.isArray(value) && value.every(isCount) },
   putUser: { user: isString, bytesPerSecond: (value) => value === undefined || isCount(value) },
   removeUser: { user: isString },

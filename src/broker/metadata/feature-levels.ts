@@ -8,6 +8,7 @@
  * each heartbeat tick instead of on its own timer.
  */
 
+import { endsInZero } from '../../cluster/broker-numbers.js';
 import type { ClusterState } from '../../cluster/cluster-state.js';
 import type { ClusterCommand } from '../../cluster/commands.js';
 import {
@@ -133,6 +134,15 @@ export class FeatureLevels {
     return this.#isNewCluster && this.#context.state().featureLevel < this.own;
   }
 
+  /** Whether the pending upgrade of a new cluster will assign Kafka node ID 0 to one of its initial brokers. */
+  get assignsNodeIdZero(): boolean {
+    return (
+      this.isInitialUpgradePending &&
+      this.supports(this.#context.self, 'nodeIdZero') &&
+      this.#context.members().some(endsInZero)
+    );
+  }
+
   /**
    * Records the active feature level in the data directory. On the controller, also raises the level if an upgrade
    * is due. Called on each heartbeat tick.
@@ -183,8 +193,9 @@ export class FeatureLevels {
 
   async #raise(level: number): Promise<void> {
     this.#isRaising = true;
+    const options = this.assignsNodeIdZero && { allowsNodeIdZero: true as const };
     // Ignore failures, because the next heartbeat tick checks again.
-    await this.#context.submit({ kind: 'raiseFeatureLevel', level }).catch(() => undefined);
+    await this.#context.submit({ kind: 'raiseFeatureLevel', level, ...options }).catch(() => undefined);
     this.#isRaising = false;
   }
 

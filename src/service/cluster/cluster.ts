@@ -237,7 +237,7 @@ function knownBrokers(broker: ClusterBroker, advertisedListeners: AdvertisedList
       rack,
       alive: broker.isAlive(id),
       silentMs: broker.isAlive(id) ? 0 : nowMs - (broker.liveness.lastConfirmedMs(id) ?? -Infinity),
-      number: broker.cluster.state.brokerNumber(id),
+      number: broker.cluster.state.brokerNumber(id, broker.features.assignsNodeIdZero),
       kafkaAddress: advertisedListeners.kafkaAddress(id),
     }))
     .filter(({ address, kafkaAddress }) => address !== '' || kafkaAddress !== '')
