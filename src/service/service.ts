@@ -138,6 +138,7 @@ const DESCRIPTIONS = {
   describeCluster,
   describeHealth,
   describeMembers,
+  describeAccess: (_broker: Broker, _request: unknown, { access }: Call): Pick<Access, 'may'> => access,
   lookUpTopics,
   listTopics,
   describeTopic,

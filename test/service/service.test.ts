@@ -13,6 +13,7 @@ const DESCRIPTIONS: Readonly<Record<string, object>> = {
   describeCluster: {},
   describeHealth: {},
   describeMembers: {},
+  describeAccess: {},
   lookUpTopics: {},
   listTopics: { pageToken: '' },
   describeTopic: { topic: 't' },

@@ -1,7 +1,7 @@
 import { LIMITS } from '../../broker/base/limits.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { AUTHORIZED_OPERATIONS_OMITTED } from '../protocol/apis.js';
 import { DESCRIBE_ACLS, DESCRIBE_CLUSTER, DESCRIBE_LOG_DIRS } from '../protocol/admin-apis.js';
+import { authorizedOperations } from './authorized-operations.js';
 import { endpointsOf, NO_BROKER } from './endpoints.js';
 import { KAFKA_ERROR } from '../protocol/error-codes.js';
 import { serve } from './handler.js';
@@ -11,7 +11,13 @@ const CALL = { timeoutMs: LIMITS.defaultTimeoutMs };
 const ENDPOINT_TYPE_BROKER = 1;
 const UNKNOWN_BYTES = -1;
 
-export const describeCluster = serve(DESCRIBE_CLUSTER, async (_, { service, caller }) => {
+export const describeCluster = serve(DESCRIBE_CLUSTER, async (request, context) => {
+  const { service, caller } = context;
+  const operations = await authorizedOperations(
+    context,
+    'cluster',
+    request.includeClusterAuthorizedOperations,
+  );
   const { clusterId, brokers, controller } = await service.describeMembers(caller, {}, CALL);
   const endpoints = endpointsOf(brokers);
   const anyBroker = endpoints.get(controller) ?? [...endpoints.values()][0];
@@ -21,7 +27,7 @@ export const describeCluster = serve(DESCRIBE_CLUSTER, async (_, { service, call
     clusterId,
     controllerId: anyBroker?.nodeId ?? NO_BROKER,
     brokers: [...endpoints.values()].map(({ nodeId: brokerId, ...endpoint }) => ({ brokerId, ...endpoint })),
-    clusterAuthorizedOperations: AUTHORIZED_OPERATIONS_OMITTED,
+    clusterAuthorizedOperations: operations(),
   };
 });
 

@@ -6,9 +6,9 @@ import { ASSIGNORS } from '../../groups/assignors.js';
 import { MEMBERS_MAX } from '../../groups/group-ports.js';
 import { type GroupRejection, type GroupState, isGroupRejection } from '../../groups/membership.js';
 import type { ConsumerGroupDescription, TopicPartitions } from '../../service/groups/consumer-protocol.js';
-import { AUTHORIZED_OPERATIONS_OMITTED } from '../protocol/apis.js';
 import { CONSUMER_GROUP_DESCRIBE, CONSUMER_GROUP_HEARTBEAT } from '../protocol/consumer-group-apis.js';
 import { codeOf, groupErrorCode, KAFKA_ERROR } from '../protocol/error-codes.js';
+import { authorizedOperations } from './authorized-operations.js';
 import { type RequestContext, serve } from './handler.js';
 import { distinct, mapInSlices } from './slices.js';
 
@@ -84,20 +84,27 @@ export const consumerGroupHeartbeat = serve(CONSUMER_GROUP_HEARTBEAT, async (req
   }
 });
 
-export const consumerGroupDescribe = serve(CONSUMER_GROUP_DESCRIBE, async ({ groupIds }, context) => ({
-  groups: await mapInSlices(context, await distinct(context, groupIds, (id) => id), async (groupId) => ({
-    groupId,
-    groupState: '',
-    groupEpoch: 0,
-    assignmentEpoch: 0,
-    assignorName: '',
-    members: [],
-    authorizedOperations: AUTHORIZED_OPERATIONS_OMITTED,
-    ...(await describe(groupId, context).catch((error: unknown) =>
-      failureOf(error, 'consumerGroupDescribe'),
-    )),
-  })),
-}));
+export const consumerGroupDescribe = serve(CONSUMER_GROUP_DESCRIBE, async (request, context) => {
+  const operations = await authorizedOperations(context, 'group', request.includeAuthorizedOperations);
+  return {
+    groups: await mapInSlices(
+      context,
+      await distinct(context, request.groupIds, (id) => id),
+      async (groupId) => ({
+        groupId,
+        groupState: '',
+        groupEpoch: 0,
+        assignmentEpoch: 0,
+        assignorName: '',
+        members: [],
+        authorizedOperations: operations(groupId),
+        ...(await describe(groupId, context).catch((error: unknown) =>
+          failureOf(error, 'consumerGroupDescribe'),
+        )),
+      }),
+    ),
+  };
+});
 
 async function describe(group: string, context: RequestContext) {
   const found = await context.service.describeConsumerGroup(context.caller, { group }, CALL);

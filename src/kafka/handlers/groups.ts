@@ -1,9 +1,9 @@
 import { LIMITS } from '../../broker/base/limits.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
-import { AUTHORIZED_OPERATIONS_OMITTED } from '../protocol/apis.js';
 import { isGroupRejection } from '../../groups/membership.js';
 import { codeOf, groupErrorCode, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { DELETE_GROUPS, DESCRIBE_GROUPS, LIST_GROUPS, OFFSET_DELETE } from '../protocol/group-apis.js';
+import { authorizedOperations } from './authorized-operations.js';
 import { clientHostOf, consumerGroupState } from './consumer-groups.js';
 import { partitionResults } from './group-offsets.js';
 import { serve } from './handler.js';
@@ -38,30 +38,38 @@ export const listGroups = serve(LIST_GROUPS, async ({ statesFilter, typesFilter 
   return { errorCode: KAFKA_ERROR.NONE, groups: groups.filter((group) => group !== undefined) };
 });
 
-export const describeGroups = serve(DESCRIBE_GROUPS, async ({ groups }, context) => ({
-  groups: await mapInSlices(context, await distinct(context, groups, (id) => id), async (groupId) => {
-    const found = await catchGroupError(
-      context.service.describeGroup(context.caller, { group: groupId }, CALL),
-    );
-    const description = found === undefined || isGroupRejection(found) ? undefined : found;
-    return {
-      errorCode: found !== undefined && isGroupRejection(found) ? groupErrorCode(found) : KAFKA_ERROR.NONE,
-      groupId,
-      groupState: description?.state ?? 'Dead',
-      protocolType: description?.protocolType ?? '',
-      protocolData: description?.protocol ?? '',
-      members: (description?.members ?? []).map((member) => ({
-        memberId: member.memberId,
-        groupInstanceId: member.instanceId,
-        clientId: member.clientId,
-        clientHost: clientHostOf(member.clientAddress),
-        memberMetadata: member.metadata,
-        memberAssignment: member.assignment,
-      })),
-      authorizedOperations: AUTHORIZED_OPERATIONS_OMITTED,
-    };
-  }),
-}));
+export const describeGroups = serve(DESCRIBE_GROUPS, async (request, context) => {
+  const operations = await authorizedOperations(context, 'group', request.includeAuthorizedOperations);
+  return {
+    groups: await mapInSlices(
+      context,
+      await distinct(context, request.groups, (id) => id),
+      async (groupId) => {
+        const found = await catchGroupError(
+          context.service.describeGroup(context.caller, { group: groupId }, CALL),
+        );
+        const description = found === undefined || isGroupRejection(found) ? undefined : found;
+        return {
+          errorCode:
+            found !== undefined && isGroupRejection(found) ? groupErrorCode(found) : KAFKA_ERROR.NONE,
+          groupId,
+          groupState: description?.state ?? 'Dead',
+          protocolType: description?.protocolType ?? '',
+          protocolData: description?.protocol ?? '',
+          members: (description?.members ?? []).map((member) => ({
+            memberId: member.memberId,
+            groupInstanceId: member.instanceId,
+            clientId: member.clientId,
+            clientHost: clientHostOf(member.clientAddress),
+            memberMetadata: member.metadata,
+            memberAssignment: member.assignment,
+          })),
+          authorizedOperations: operations(groupId),
+        };
+      },
+    ),
+  };
+});
 
 export const deleteGroups = serve(DELETE_GROUPS, async ({ groupsNames }, context) => ({
   results: await mapInSlices(context, groupsNames, async (groupId) => {

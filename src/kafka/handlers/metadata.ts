@@ -2,6 +2,7 @@ import { BellwetherError } from '../../errors/bellwether-error.js';
 import { GROUPS_TOPIC } from '../../groups/groups-topic.js';
 import type { PartitionDescription, TopicDescription } from '../../service/topics/topic-description.js';
 import { METADATA, AUTHORIZED_OPERATIONS_OMITTED } from '../protocol/apis.js';
+import { authorizedOperations } from './authorized-operations.js';
 import { type Endpoint, endpointsOf, NO_BROKER } from './endpoints.js';
 import { codeOf, KAFKA_ERROR } from '../protocol/error-codes.js';
 import { type RequestContext, serve } from './handler.js';
@@ -65,6 +66,12 @@ export const metadata = serve(METADATA, async (request, context) => {
   const numbers = new Map(brokers.map(({ id, number }) => [id, number]));
   // Every broker accepts controller requests, so report any live broker if the controller is unknown.
   const anyBroker = endpoints.get(controller) ?? [...endpoints.values()][0];
+  const onTopic = await authorizedOperations(context, 'topic', request.includeTopicAuthorizedOperations);
+  const onCluster = await authorizedOperations(
+    context,
+    'cluster',
+    request.includeClusterAuthorizedOperations,
+  );
   return {
     brokers: [...endpoints.values()],
     clusterId,
@@ -72,9 +79,9 @@ export const metadata = serve(METADATA, async (request, context) => {
     topics: await mapInSlices(context, topics, (each, i) =>
       each instanceof BellwetherError
         ? toTopicError(each, requested?.[i])
-        : toTopicMetadata(each, endpoints, (id) => numbers.get(id) ?? NO_BROKER),
+        : toTopicMetadata(each, endpoints, (id) => numbers.get(id) ?? NO_BROKER, onTopic(each.topic)),
     ),
-    clusterAuthorizedOperations: AUTHORIZED_OPERATIONS_OMITTED,
+    clusterAuthorizedOperations: onCluster(),
     errorCode: KAFKA_ERROR.NONE,
   };
 });
@@ -115,6 +122,7 @@ function toTopicMetadata(
   { topic, topicId, partitions }: TopicDescription,
   endpoints: ReadonlyMap<string, Endpoint>,
   numberOf: (broker: string) => number,
+  topicAuthorizedOperations: number,
 ) {
   const numbers = (brokers: readonly string[]): number[] => brokers.map(numberOf);
   return {
@@ -136,6 +144,6 @@ function toTopicMetadata(
         offlineReplicas: numbers(each.offlineReplicas),
       };
     }),
-    topicAuthorizedOperations: AUTHORIZED_OPERATIONS_OMITTED,
+    topicAuthorizedOperations,
   };
 }

@@ -138,6 +138,8 @@ export const AUTHORIZATION_RULES = {
 
   /** Kafka clients must fetch the broker list before they can receive an authorization error. */
   describeMembers: allowAll,
+  /** Returns only the caller's own permissions. */
+  describeAccess: allowAll,
   /** Clients use this operation to discover the brokers, so any permission is sufficient. */
   describeCluster: onAnyResource('connect'),
   describeHealth: onAnyResource('monitor'),
