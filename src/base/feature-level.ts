@@ -42,6 +42,8 @@ const FEATURE_LEVELS = {
   textTopicConfigs: 3,
   /** A new broker can get Kafka node ID 0. */
   nodeIdZero: 3,
+  /** Passwords, and SCRAM-SHA-512 keys for tokens. */
+  scramCredentials: 3,
 } as const;
 
 export type Feature = keyof typeof FEATURE_LEVELS;

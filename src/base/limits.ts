@@ -55,3 +55,6 @@ export const GRANTS_MAX = 100;
 export const TOKENS_MAX = 8;
 /** Minimum byte-rate quota for a user. At this rate, sending a maximum-size batch takes 8 s. */
 export const BYTES_PER_SECOND_MIN = BATCH_BYTES_MAX / 8;
+
+/** Maximum size of a password in UTF-8. */
+export const PASSWORD_BYTES_MAX = 1_024;

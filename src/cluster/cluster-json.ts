@@ -15,7 +15,7 @@ import {
 } from './cluster-types.js';
 import { historyFromJson, historyToJson, type LeadershipHistoryJson } from './leadership-json.js';
 import { isTopicOverrides, type TopicOverrides } from './topic-config.js';
-import { isGrant, isTokenRecord, type User } from './users.js';
+import { isGrant, isPasswordRecord, isTokenRecord, type User } from './users.js';
 
 /** Version of the JSON format. Increment the version when the layout changes. */
 export const CLUSTER_JSON_VERSION = 1;
@@ -148,7 +148,10 @@ function broker(json: unknown): BrokerRegistration {
 }
 
 function user(json: unknown): User {
-  const { user: name, grants, tokens, bytesPerSecond } = fields(json);
+  const { user: name, grants, tokens, passwords, bytesPerSecond } = fields(json);
+  invariant(list(passwords ?? []).every(isPasswordRecord), "a user's password records must be valid", {
+    name,
+  });
   invariant(list(grants).every(isGrant), "a user's grants must be valid", { name });
   invariant(list(tokens).every(isTokenRecord), "a user's token records must be valid", { name });
   return {
@@ -156,6 +159,7 @@ function user(json: unknown): User {
     grants: list(grants).filter(isGrant),
     tokens: list(tokens).filter(isTokenRecord),
     bytesPerSecond: number(bytesPerSecond),
+    ...(passwords !== undefined && { passwords: list(passwords).filter(isPasswordRecord) }),
   };
 }
 

@@ -18,7 +18,14 @@ import {
 import { addBroker, registerBroker, removeBroker, replaceBroker } from './cluster-brokers.js';
 import { type ClusterStateJson, tablesFromJson, tablesToJson } from './cluster-json.js';
 import { accepted, ClusterTables, rejected, type CommandOutcome } from './cluster-tables.js';
-import { addToken, changeGrants, putUser, removeUser, revokeToken } from './cluster-users.js';
+import {
+  addToken,
+  changeGrants,
+  changePasswords,
+  putUser,
+  removeUser,
+  revokeToken,
+} from './cluster-users.js';
 import type {
   BrokerRegistration,
   ClusterChange,
@@ -223,6 +230,8 @@ export class ClusterState {
         return addToken(tables, command);
       case 'revokeToken':
         return revokeToken(tables, command);
+      case 'changePasswords':
+        return changePasswords(tables, command);
       case 'changeGrants':
         return changeGrants(tables, command);
       default:

@@ -1,8 +1,15 @@
-/** Applies the metadata commands for users, tokens and grants. Each command is safe to retry. */
+/** Applies the metadata commands for users, tokens, passwords and grants. Each command is safe to retry. */
 
 import { GRANTS_MAX, TOKENS_MAX, USERS_MAX } from '../base/limits.js';
 import { accepted, type ClusterTables, rejected, type CommandOutcome } from './cluster-tables.js';
-import type { AddToken, ChangeGrants, PutUser, RemoveUser, RevokeToken } from './commands.js';
+import type {
+  AddToken,
+  ChangeGrants,
+  ChangePasswords,
+  PutUser,
+  RemoveUser,
+  RevokeToken,
+} from './commands.js';
 import { isSameGrant, newUser, tokenId, type User } from './users.js';
 
 export function putUser(tables: ClusterTables, { user, bytesPerSecond }: PutUser): CommandOutcome {
@@ -38,6 +45,19 @@ export function changeGrants(tables: ClusterTables, { user, add, remove }: Chang
     (grant) => ![...add, ...remove].some((each) => isSameGrant(each, grant)),
   );
   return updateUser(tables, { ...known, grants: [...others, ...add] });
+}
+
+export function changePasswords(
+  tables: ClusterTables,
+  { user, set, remove }: ChangePasswords,
+): CommandOutcome {
+  const { passwords: before = [], ...known } = tables.users.get(user) ?? newUser(user);
+  const missing = remove.find((mechanism) => !before.some((each) => each.mechanism === mechanism));
+  if (missing !== undefined)
+    return rejected('USER_NOT_FOUND', `user ${user} has no ${missing} password`, { user });
+  const replaced = [...remove, ...set.map(({ mechanism }) => mechanism)];
+  const passwords = [...before.filter(({ mechanism }) => !replaced.includes(mechanism)), ...set];
+  return updateUser(tables, { ...known, ...(passwords.length > 0 && { passwords }) });
 }
 
 function updateUser(tables: ClusterTables, user: User): CommandOutcome {

@@ -16,7 +16,16 @@ import {
   type LeadershipReport,
 } from './leadership-change.js';
 import { isOverrideName, isTopicOverrides, type OverrideName, type TopicOverrides } from './topic-config.js';
-import { type Grant, isGrant, isTokenRecord, type TokenRecord } from './users.js';
+import {
+  type Grant,
+  isGrant,
+  isPasswordRecord,
+  isScramMechanism,
+  isTokenRecord,
+  type PasswordRecord,
+  type ScramMechanism,
+  type TokenRecord,
+} from './users.js';
 
 /** Sets the cluster ID. Only the first such command has an effect. */
 export interface InitCluster {
@@ -193,6 +202,14 @@ export interface ChangeGrants {
   readonly remove: readonly Grant[];
 }
 
+/** Sets and deletes passwords. Setting a password creates the user if necessary. Requires feature level 3. */
+export interface ChangePasswords {
+  readonly kind: 'changePasswords';
+  readonly user: string;
+  readonly set: readonly PasswordRecord[];
+  readonly remove: readonly ScramMechanism[];
+}
+
 export type ClusterCommand =
   | InitCluster
   | RegisterBroker
@@ -215,6 +232,7 @@ export type ClusterCommand =
   | RemoveUser
   | AddToken
   | RevokeToken
+  | ChangePasswords
   | ChangeGrants;
 
 /** Error reasons for a rejected metadata command. */
@@ -317,6 +335,11 @@ const FIELDS: {
   removeUser: { user: isString },
   addToken: { user: isString, token: isTokenRecord },
   revokeToken: { user: isString, id: isString },
+  changePasswords: {
+    user: isString,
+    set: (value) => Array.isArray(value) && value.every(isPasswordRecord),
+    remove: (value) => Array.isArray(value) && value.every(isScramMechanism),
+  },
   changeGrants: { user: isString, add: isGrants, remove: isGrants },
 };
 

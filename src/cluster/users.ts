@@ -1,4 +1,4 @@
-/** The users of a cluster, with their grants, tokens and quotas. */
+/** The users of a cluster, with their grants, tokens, passwords and quotas. */
 
 import { fieldsOf } from './json-fields.js';
 
@@ -27,7 +27,36 @@ export interface TokenRecord {
   /** The StoredKey of the SCRAM-SHA-256 credential (RFC 5802). */
   readonly storedKey: string;
   readonly serverKey: string;
+  /** The SCRAM-SHA-512 keys. Absent if the token was created below feature level 3. */
+  readonly scramSha512?: ScramKeys;
   readonly createdMs: number;
+}
+
+export const SCRAM_MECHANISMS = ['SCRAM-SHA-256', 'SCRAM-SHA-512'] as const;
+export type ScramMechanism = (typeof SCRAM_MECHANISMS)[number];
+
+/** The StoredKey and ServerKey of RFC 5802, in hexadecimal. */
+export interface ScramKeys {
+  readonly storedKey: string;
+  readonly serverKey: string;
+}
+
+/** The SCRAM credential of a password for one mechanism. The password itself is never stored. */
+export interface PasswordRecord extends ScramKeys {
+  readonly mechanism: ScramMechanism;
+  /** In hexadecimal. */
+  readonly salt: string;
+  readonly iterations: number;
+}
+
+/** Returns the ID that ties a SASL session to a password. The ID changes when the credential changes. */
+export function passwordId({ serverKey }: PasswordRecord): string {
+  return `password-${serverKey.slice(0, TOKEN_ID_DIGITS)}`;
+}
+
+/** Returns whether the user still has the token or password with this ID. */
+export function hasCredential({ tokens, passwords = [] }: User, id: string): boolean {
+  return tokens.some((each) => tokenId(each) === id) || passwords.some((each) => passwordId(each) === id);
 }
 
 /** Returns the short ID that identifies a token in the API and the CLI. */
@@ -41,6 +70,8 @@ export interface User {
   readonly user: string;
   readonly grants: readonly Grant[];
   readonly tokens: readonly TokenRecord[];
+  /** At most one per mechanism. Absent if the user has no password. */
+  readonly passwords?: readonly PasswordRecord[];
   /**
    * Quota in bytes per second. Each broker enforces the quota on produce traffic and on fetch traffic. 0 means
    * unlimited.
@@ -109,11 +140,31 @@ export function isGrant(value: unknown): value is Grant {
 
 /** Returns whether a parsed JSON value is a valid `TokenRecord`. */
 export function isTokenRecord(value: unknown): value is TokenRecord {
-  const { sha256, storedKey, serverKey, createdMs, ...rest } = fieldsOf(value);
+  const { sha256, storedKey, serverKey, scramSha512, createdMs, ...rest } = fieldsOf(value);
   const hasValidHashes = [sha256, storedKey, serverKey].every(
     (hex) => typeof hex === 'string' && SHA256.test(hex),
   );
-  return hasValidHashes && typeof createdMs === 'number' && isEmpty(rest);
+  const hasValidKeys = scramSha512 === undefined || isScramKeys(scramSha512);
+  return hasValidHashes && hasValidKeys && typeof createdMs === 'number' && isEmpty(rest);
+}
+
+export function isScramMechanism(value: unknown): value is ScramMechanism {
+  return SCRAM_MECHANISMS.some((known) => known === value);
+}
+
+/** Returns whether a parsed JSON value is a valid `PasswordRecord`. */
+export function isPasswordRecord(value: unknown): value is PasswordRecord {
+  const { mechanism, salt, iterations, ...keys } = fieldsOf(value);
+  return isScramMechanism(mechanism) && isHex(salt) && Number.isSafeInteger(iterations) && isScramKeys(keys);
+}
+
+function isScramKeys(value: unknown): boolean {
+  const { storedKey, serverKey, ...rest } = fieldsOf(value);
+  return isHex(storedKey) && isHex(serverKey) && isEmpty(rest);
+}
+
+function isHex(value: unknown): boolean {
+  return typeof value === 'string' && /^[0-9a-f]+$/.test(value);
 }
 
 const SHA256 = /^[0-9a-f]{64}$/;

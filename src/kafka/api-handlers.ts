@@ -1,7 +1,12 @@
 /** The handlers of all supported Kafka APIs, by API key. The ApiVersions response is generated from this list. */
 
+import { createAcls, deleteAcls, describeAcls } from './admin/acls.js';
+import { alterClientQuotas, describeClientQuotas } from './admin/client-quotas.js';
+import { describeQuorum } from './admin/quorum.js';
+import { alterUserScramCredentials, describeUserScramCredentials } from './admin/scram-credentials.js';
+import { describeTopicPartitions } from './admin/topic-partitions.js';
 import { apiVersions } from './handlers/api-versions.js';
-import { describeAcls, describeCluster, describeLogDirs } from './handlers/cluster.js';
+import { alterReplicaLogDirs, describeCluster, describeLogDirs } from './handlers/cluster.js';
 import { alterConfigs, describeConfigs, incrementalAlterConfigs } from './handlers/configs.js';
 import { consumerGroupDescribe, consumerGroupHeartbeat } from './handlers/consumer-groups.js';
 import { fetch } from './handlers/fetch.js';
@@ -55,7 +60,16 @@ const ALL: readonly ApiHandler[] = [
   deleteRecords,
   describeCluster,
   describeLogDirs,
+  alterReplicaLogDirs,
+  describeQuorum,
+  describeTopicPartitions,
   describeAcls,
+  createAcls,
+  deleteAcls,
+  describeClientQuotas,
+  alterClientQuotas,
+  describeUserScramCredentials,
+  alterUserScramCredentials,
   electLeaders,
   alterPartitionReassignments,
   listPartitionReassignments,

@@ -1,17 +1,32 @@
 /**
- * Server side of SCRAM-SHA-256 (RFC 5802, RFC 7677). The client proves that it knows a token without sending the
- * token.
+ * Server side of SCRAM-SHA-256 and SCRAM-SHA-512 (RFC 5802, RFC 7677). The client proves that it knows a token or
+ * password without sending it.
  */
 
-import { createHash, createHmac, pbkdf2Sync, randomBytes, timingSafeEqual } from 'node:crypto';
+import {
+  createHash,
+  createHmac,
+  hkdfSync,
+  pbkdf2,
+  pbkdf2Sync,
+  randomBytes,
+  timingSafeEqual,
+} from 'node:crypto';
+import { promisify } from 'node:util';
 
-/**
- * PBKDF2 iteration count, the minimum that Kafka clients accept. Tokens are random, so a higher count adds no
- * security.
- */
-const ITERATIONS = 4_096;
-const KEY_BYTES = 32;
+const HASHES = {
+  'SCRAM-SHA-256': { algorithm: 'sha256', keyBytes: 32 },
+  'SCRAM-SHA-512': { algorithm: 'sha512', keyBytes: 64 },
+} as const;
+type Mechanism = keyof typeof HASHES;
+
+/** The range of PBKDF2 iteration counts that Kafka accepts. */
+export const ITERATIONS_MIN = 4_096;
+export const ITERATIONS_MAX = 16_384;
 const SALT_BYTES = 16;
+/** A random salt has the length and digits of the salts that Kafka's Java client generates. */
+const RANDOM_SALT_BYTES = 25;
+const SALT_DIGITS = '0123456789abcdefghijklmnopqrstuvwxyz';
 const NONCE_BYTES = 18;
 
 /** The stored SCRAM credential that verifies a client proof. Both keys are hex-encoded. */
@@ -20,22 +35,85 @@ export interface Verifier {
   readonly serverKey: string;
 }
 
+/** The inputs of the key derivation, other than the secret. The salt is hex-encoded. */
+export interface ScramParameters {
+  readonly mechanism: Mechanism;
+  readonly salt: string;
+  readonly iterations: number;
+}
+
 /**
- * Derives the salt from the user name. All tokens of a user then share one salt, and the challenge does not reveal
- * whether the user exists.
+ * Returns the parameters of a user's tokens. The salt is derived from the user name, so all tokens of a user share
+ * one salt, and the challenge does not reveal whether the user exists. Tokens are random, so a higher iteration count
+ * adds no security.
  */
-function saltOf(user: string): Buffer {
-  return createHash('sha256').update(`bellwether/${user}`).digest().subarray(0, SALT_BYTES);
+export function tokenParameters(user: string, mechanism: Mechanism = 'SCRAM-SHA-256'): ScramParameters {
+  const salt = createHash('sha256').update(`bellwether/${user}`).digest().toString('hex', 0, SALT_BYTES);
+  return { mechanism, salt, iterations: ITERATIONS_MIN };
 }
 
-export function createVerifier(user: string, token: string): Verifier {
-  const salted = pbkdf2Sync(token, saltOf(user), ITERATIONS, KEY_BYTES, 'sha256');
-  const storedKey = createHash('sha256').update(hmac(salted, 'Client Key')).digest('hex');
-  return { storedKey, serverKey: hmac(salted, 'Server Key').toString('hex') };
+export function randomSalt(): string {
+  return textSalt(randomBytes(RANDOM_SALT_BYTES));
 }
 
-function hmac(key: Uint8Array, text: string): Buffer {
-  return createHmac('sha256', key).update(text).digest();
+function textSalt(random: Uint8Array): string {
+  return Buffer.from(random.map((byte) => SALT_DIGITS.charCodeAt(byte % SALT_DIGITS.length))).toString('hex');
+}
+
+/**
+ * Returns the parameters for a name without credentials. Half of the names resemble a user with tokens, and the others
+ * resemble `model`, a stored password. Its key is the secret, so all brokers agree and a client cannot predict the result.
+ */
+export function decoyParameters(name: string, model: ScramParameters & Verifier): ScramParameters {
+  const { mechanism, iterations } = model;
+  const seed = createHmac('sha256', model.serverKey).update(`decoy/${name}`).digest();
+  if (seed.readUInt8() % 2 === 0) return tokenParameters(name, mechanism);
+  const modelSalt = Buffer.from(model.salt, 'hex');
+  const random = Buffer.from(hkdfSync('sha256', seed, '', 'salt', modelSalt.length));
+  const isText = /^[0-9a-z]+$/.test(modelSalt.toString('latin1'));
+  return { mechanism, salt: isText ? textSalt(random) : random.toString('hex'), iterations };
+}
+
+/** Compares two verifiers of the same mechanism in constant time. */
+export function isSameVerifier(one: Verifier, other: Verifier): boolean {
+  return timingSafeEqual(Buffer.from(one.storedKey), Buffer.from(other.storedKey));
+}
+
+export function keyBytesOf(mechanism: Mechanism): number {
+  return HASHES[mechanism].keyBytes;
+}
+
+export function createVerifier(
+  user: string,
+  token: string,
+  mechanism: Mechanism = 'SCRAM-SHA-256',
+): Verifier {
+  const { salt, iterations } = tokenParameters(user, mechanism);
+  const { algorithm, keyBytes } = HASHES[mechanism];
+  return verifierOf(mechanism, pbkdf2Sync(token, Buffer.from(salt, 'hex'), iterations, keyBytes, algorithm));
+}
+
+/** Derives the keys of a password on the thread pool. */
+export async function deriveVerifier(
+  password: string,
+  { mechanism, salt, iterations }: ScramParameters,
+): Promise<Verifier> {
+  const { algorithm, keyBytes } = HASHES[mechanism];
+  return verifierOf(
+    mechanism,
+    await promisify(pbkdf2)(password, Buffer.from(salt, 'hex'), iterations, keyBytes, algorithm),
+  );
+}
+
+/** Computes the stored keys from the SaltedPassword of RFC 5802. */
+export function verifierOf(mechanism: Mechanism, salted: Uint8Array): Verifier {
+  const clientKey = hmac(mechanism, salted, 'Client Key');
+  const storedKey = createHash(HASHES[mechanism].algorithm).update(clientKey).digest('hex');
+  return { storedKey, serverKey: hmac(mechanism, salted, 'Server Key').toString('hex') };
+}
+
+function hmac(mechanism: Mechanism, key: Uint8Array, text: string): Buffer {
+  return createHmac(HASHES[mechanism].algorithm, key).update(text).digest();
 }
 
 /**
@@ -48,6 +126,7 @@ const CLIENT_FINAL = /^(c=([^,]+),r=([!-+\--~]+)(?:,[^,]+)*),p=([A-Za-z0-9+/=]+)
 /** The SCRAM challenge for a valid client-first message. `text` is the server-first message. */
 export interface Challenge {
   readonly user: string;
+  readonly parameters: ScramParameters;
   readonly text: string;
   /**
    * Verifies the SCRAM client-final message. Returns the matching verifier and the server-final message, which
@@ -60,15 +139,21 @@ export interface Challenge {
 }
 
 /** Parses a client-first message and returns the challenge, or undefined if the message is invalid. */
-export function challenge(message: string): Challenge | undefined {
+export function challenge(
+  message: string,
+  parametersOf: (user: string) => ScramParameters = tokenParameters,
+): Challenge | undefined {
   const [, header, authorizationId, bare, escaped = '', clientNonce = ''] = CLIENT_FIRST.exec(message) ?? [];
   const user = escaped.replaceAll('=2C', ',').replaceAll('=3D', '=');
   if (header === undefined || bare === undefined || (authorizationId ?? escaped) !== escaped)
     return undefined;
   const serverNonce = randomBytes(NONCE_BYTES).toString('base64');
-  const text = `r=${clientNonce}${serverNonce},s=${saltOf(user).toString('base64')},i=${String(ITERATIONS)}`;
+  const parameters = parametersOf(user);
+  const { mechanism, salt, iterations } = parameters;
+  const text = `r=${clientNonce}${serverNonce},s=${Buffer.from(salt, 'hex').toString('base64')},i=${String(iterations)}`;
   return {
     user,
+    parameters,
     text,
     verify(last, verifiers) {
       const [, withoutProof, binding = '', nonce = '', proof = ''] = CLIENT_FINAL.exec(last) ?? [];
@@ -77,9 +162,11 @@ export function challenge(message: string): Challenge | undefined {
       if (withoutProof === undefined || !isBound || !nonce.endsWith(clientNonce + serverNonce))
         return undefined;
       const exchange = `${bare},${text},${withoutProof}`;
-      const by = verifiers.find((verifier) => isValidProof(verifier, exchange, Buffer.from(proof, 'base64')));
+      const by = verifiers.find((verifier) =>
+        isValidProof(mechanism, verifier, exchange, Buffer.from(proof, 'base64')),
+      );
       if (by === undefined) return undefined;
-      const signature = hmac(Buffer.from(by.serverKey, 'hex'), exchange);
+      const signature = hmac(mechanism, Buffer.from(by.serverKey, 'hex'), exchange);
       return { by, text: `v=${signature.toString('base64')}` };
     },
   };
@@ -89,10 +176,16 @@ export function challenge(message: string): Challenge | undefined {
  * Verifies a SCRAM client proof. The proof is ClientKey XOR ClientSignature, and the signature is derived from the
  * stored key.
  */
-function isValidProof({ storedKey }: Verifier, exchange: string, proof: Buffer): boolean {
-  if (proof.length !== KEY_BYTES) return false;
+function isValidProof(
+  mechanism: Mechanism,
+  { storedKey }: Verifier,
+  exchange: string,
+  proof: Buffer,
+): boolean {
+  const { algorithm, keyBytes } = HASHES[mechanism];
   const stored = Buffer.from(storedKey, 'hex');
-  const mask = hmac(stored, exchange);
+  if (proof.length !== keyBytes || stored.length !== keyBytes) return false;
+  const mask = hmac(mechanism, stored, exchange);
   const clientKey = Buffer.from(proof.map((byte, i) => byte ^ (mask[i] ?? 0)));
-  return timingSafeEqual(createHash('sha256').update(clientKey).digest(), stored);
+  return timingSafeEqual(createHash(algorithm).update(clientKey).digest(), stored);
 }

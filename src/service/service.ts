@@ -25,6 +25,8 @@ import { openGroupStream } from './groups/group-stream.js';
 import { withRequestMetrics } from './call/request-metrics.js';
 import { holdDuringStartup } from './call/startup-hold.js';
 import { beginLogin, followLogin } from './auth/login.js';
+import { alterScramCredentials, deletePassword, setPassword } from './auth/passwords.js';
+import { describeQuorum } from './cluster/quorum.js';
 import type { Call, Caller, CallOptions } from './call/operation.js';
 import {
   type AdvertisedListeners,
@@ -53,6 +55,7 @@ import {
   cancelReassignment,
   describeLogs,
   describeReplication,
+  hostsReplica,
   listReassignments,
   reassignPartition,
 } from './cluster/replicas.js';
@@ -124,6 +127,11 @@ const OPERATIONS = {
   createToken,
   revokeToken,
   changeGrants,
+  setPassword,
+  deletePassword,
+  alterScramCredentials,
+  describeQuorum,
+  hostsReplica,
   beginLogin,
   followLogin,
 };

@@ -47,6 +47,16 @@ describe('users', () => {
     }
   });
 
+  it('keep their passwords and SCRAM-SHA-512 token keys in a snapshot', () => {
+    const keys = { storedKey: 'ab', serverKey: 'cd' };
+    const password = { mechanism: 'SCRAM-SHA-512', salt: 'ef', iterations: 4_096, ...keys } as const;
+    apply({ kind: 'changePasswords', user: 'bob', set: [password], remove: [] });
+    apply({ kind: 'addToken', user: 'bob', token: { ...token('a'), scramSha512: keys } });
+    const again = ClusterState.fromJson(JSON.parse(JSON.stringify(state.toJson())));
+    expect(again.users.get('bob')).toMatchObject({ passwords: [password], tokens: [{ scramSha512: keys }] });
+    expect(again.users.get('alice')).not.toHaveProperty('passwords');
+  });
+
   it('are not in the metadata of a cluster without any', () => {
     apply({ kind: 'removeUser', user: 'alice' });
     expect(state.toJson()).not.toHaveProperty('users');

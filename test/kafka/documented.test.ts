@@ -25,8 +25,11 @@ const API_NAMES: Readonly<Record<number, string>> = {
   22: 'InitProducerId',
   23: 'OffsetForLeaderEpoch',
   29: 'DescribeAcls',
+  30: 'CreateAcls',
+  31: 'DeleteAcls',
   32: 'DescribeConfigs',
   33: 'AlterConfigs',
+  34: 'AlterReplicaLogDirs',
   35: 'DescribeLogDirs',
   36: 'SaslAuthenticate',
   37: 'CreatePartitions',
@@ -36,9 +39,15 @@ const API_NAMES: Readonly<Record<number, string>> = {
   45: 'AlterPartitionReassignments',
   46: 'ListPartitionReassignments',
   47: 'OffsetDelete',
+  48: 'DescribeClientQuotas',
+  49: 'AlterClientQuotas',
+  50: 'DescribeUserScramCredentials',
+  51: 'AlterUserScramCredentials',
+  55: 'DescribeQuorum',
   60: 'DescribeCluster',
   68: 'ConsumerGroupHeartbeat',
   69: 'ConsumerGroupDescribe',
+  75: 'DescribeTopicPartitions',
 };
 
 it('docs/KAFKA.md lists every supported API by name, with its version range', () => {

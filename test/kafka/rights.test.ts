@@ -122,7 +122,7 @@ describe('a login', () => {
     const refused = await one.ask(SASL_HANDSHAKE, 1, { mechanism: 'GSSAPI' });
     expect(refused).toEqual({
       errorCode: KAFKA_ERROR.UNSUPPORTED_SASL_MECHANISM,
-      mechanisms: ['SCRAM-SHA-256', 'PLAIN'],
+      mechanisms: ['SCRAM-SHA-256', 'SCRAM-SHA-512', 'PLAIN'],
     });
     const other = await open();
     const { errorCode } = await other.ask(SASL_AUTHENTICATE, 2, { authBytes: bytes('x') });
@@ -168,6 +168,8 @@ const SECRET: Readonly<Record<string, unknown>> = {
   resources: [{ resourceType: 2, resourceName: 'secret', configs: [SETTING] }],
 };
 
+const ACL = { principal: 'User:reader', host: '*', operation: 3, permissionType: 3 };
+
 const { NONE } = KAFKA_ERROR;
 const TOPIC_DENIED = KAFKA_ERROR.TOPIC_AUTHORIZATION_FAILED;
 const GROUP_DENIED = KAFKA_ERROR.GROUP_AUTHORIZATION_FAILED;
@@ -197,9 +199,21 @@ const HEARD: Readonly<
   21: { code: TOPIC_DENIED },
   22: { code: CLUSTER_DENIED },
   23: { code: TOPIC_DENIED },
-  29: { code: KAFKA_ERROR.SECURITY_DISABLED },
+  29: { code: CLUSTER_DENIED },
+  30: {
+    code: CLUSTER_DENIED,
+    fields: { creations: [{ ...ACL, resourceType: 2, resourceName: 'secret', resourcePatternType: 3 }] },
+  },
+  31: {
+    code: CLUSTER_DENIED,
+    fields: { filters: [{ ...ACL, resourceTypeFilter: 1, patternTypeFilter: 1 }] },
+  },
   32: { code: TOPIC_DENIED },
   33: { code: TOPIC_DENIED },
+  34: {
+    code: CLUSTER_DENIED,
+    fields: { dirs: [{ path: '/data', topics: [{ name: 'secret', partitions: [0] }] }] },
+  },
   35: { code: NONE, fields: { topics: undefined } },
   36: { code: KAFKA_ERROR.ILLEGAL_SASL_STATE },
   37: { code: TOPIC_DENIED },
@@ -209,9 +223,15 @@ const HEARD: Readonly<
   45: { code: CLUSTER_DENIED },
   46: { code: CLUSTER_DENIED, fields: { topics: undefined } },
   47: { code: GROUP_DENIED },
+  48: { code: CLUSTER_DENIED },
+  49: { code: CLUSTER_DENIED, fields: { entries: [{ entity: [], ops: [] }] } },
+  50: { code: CLUSTER_DENIED },
+  51: { code: CLUSTER_DENIED, fields: { deletions: [{ name: 'worker', mechanism: 1 }] } },
+  55: { code: CLUSTER_DENIED, fields: { topics: [] } },
   60: { code: NONE },
   68: { code: GROUP_DENIED },
   69: { code: GROUP_DENIED, fields: { groupIds: ['others'] } },
+  75: { code: TOPIC_DENIED },
 };
 
 function errorCodes(response: unknown): unknown[] {

@@ -1,6 +1,12 @@
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { challenge, createVerifier } from '../../src/security/scram.js';
+import {
+  challenge,
+  createVerifier,
+  decoyParameters,
+  randomSalt,
+  tokenParameters,
+} from '../../src/security/scram.js';
 
 const sha256 = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest();
 const hmac = (key: Uint8Array, text: string) => createHmac('sha256', key).update(text).digest();
@@ -72,4 +78,21 @@ describe('SCRAM-SHA-256', () => {
       expect(challenge(message)).toBeUndefined();
     },
   );
+});
+
+it('gives unknown names stable parameters that resemble both token users and password users', () => {
+  const model = {
+    mechanism: 'SCRAM-SHA-512',
+    salt: randomSalt(),
+    iterations: 8_192,
+    storedKey: 'ab',
+    serverKey: 'cd',
+  } as const;
+  const names = Array.from({ length: 20 }, (_, i) => `user${i}`);
+  const decoys = names.map((name) => decoyParameters(name, model));
+  expect(names.map((name) => decoyParameters(name, model))).toEqual(decoys);
+  expect(new Set(decoys.map(({ salt }) => salt)).size).toBe(names.length);
+  const shapes = (all: typeof decoys) =>
+    new Set(all.map(({ salt, iterations }) => `${salt.length}/${iterations}`));
+  expect(shapes(decoys)).toEqual(shapes([model, tokenParameters('alice')]));
 });

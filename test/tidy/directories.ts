@@ -42,7 +42,7 @@ export const SUBDIRECTORY_ORDER: Readonly<Record<string, readonly string[]>> = {
     '.',
   ],
   'src/cli': ['base', 'reports', 'records', 'launch', 'harness', 'commands', '.'],
-  'src/kafka': ['protocol', 'net', 'handlers', '.'],
+  'src/kafka': ['protocol', 'net', 'handlers', 'admin', '.'],
   'src/rpc': ['direct', '.', 'handlers', 'peers'],
   sim: ['runtime', 'checkers', '.', 'groups', 'conditions', 'runner', 'injected-bugs'],
   console: ['api', 'base', 'parts', 'brokers', 'cluster', 'groups', 'topics', 'users', '.'],

@@ -110,6 +110,21 @@ export interface ChangeGrantsRequest {
 export interface ChangeGrantsResponse {
 }
 
+export interface SetPasswordRequest {
+  user: string;
+  password: string;
+}
+
+export interface SetPasswordResponse {
+}
+
+export interface DeletePasswordRequest {
+  user: string;
+}
+
+export interface DeletePasswordResponse {
+}
+
 function createBaseGrant(): Grant {
   return { right: 0, name: "" };
 }
@@ -1007,6 +1022,214 @@ export const ChangeGrantsResponse: MessageFns<ChangeGrantsResponse> = {
   },
 };
 
+function createBaseSetPasswordRequest(): SetPasswordRequest {
+  return { user: "", password: "" };
+}
+
+export const SetPasswordRequest: MessageFns<SetPasswordRequest> = {
+  encode(message: SetPasswordRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.user !== "") {
+      writer.uint32(10).string(message.user);
+    }
+    if (message.password !== "") {
+      writer.uint32(18).string(message.password);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetPasswordRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetPasswordRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.user = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.password = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<SetPasswordRequest>): SetPasswordRequest {
+    return SetPasswordRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<SetPasswordRequest>): SetPasswordRequest {
+    const message = createBaseSetPasswordRequest();
+    message.user = object.user ?? "";
+    message.password = object.password ?? "";
+    return message;
+  },
+};
+
+function createBaseSetPasswordResponse(): SetPasswordResponse {
+  return {};
+}
+
+export const SetPasswordResponse: MessageFns<SetPasswordResponse> = {
+  encode(_: SetPasswordResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetPasswordResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetPasswordResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<SetPasswordResponse>): SetPasswordResponse {
+    return SetPasswordResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<SetPasswordResponse>): SetPasswordResponse {
+    const message = createBaseSetPasswordResponse();
+    return message;
+  },
+};
+
+function createBaseDeletePasswordRequest(): DeletePasswordRequest {
+  return { user: "" };
+}
+
+export const DeletePasswordRequest: MessageFns<DeletePasswordRequest> = {
+  encode(message: DeletePasswordRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.user !== "") {
+      writer.uint32(10).string(message.user);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeletePasswordRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeletePasswordRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.user = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<DeletePasswordRequest>): DeletePasswordRequest {
+    return DeletePasswordRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<DeletePasswordRequest>): DeletePasswordRequest {
+    const message = createBaseDeletePasswordRequest();
+    message.user = object.user ?? "";
+    return message;
+  },
+};
+
+function createBaseDeletePasswordResponse(): DeletePasswordResponse {
+  return {};
+}
+
+export const DeletePasswordResponse: MessageFns<DeletePasswordResponse> = {
+  encode(_: DeletePasswordResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DeletePasswordResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDeletePasswordResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<DeletePasswordResponse>): DeletePasswordResponse {
+    return DeletePasswordResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<DeletePasswordResponse>): DeletePasswordResponse {
+    const message = createBaseDeletePasswordResponse();
+    return message;
+  },
+};
+
 export type UserServiceService = typeof UserServiceService;
 export const UserServiceService = {
   addUser: {
@@ -1054,6 +1277,26 @@ export const UserServiceService = {
     responseSerialize: (value: RevokeTokenResponse): Buffer => Buffer.from(RevokeTokenResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RevokeTokenResponse => RevokeTokenResponse.decode(value),
   },
+  setPassword: {
+    path: "/bellwether.v1.UserService/SetPassword" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetPasswordRequest): Buffer => Buffer.from(SetPasswordRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetPasswordRequest => SetPasswordRequest.decode(value),
+    responseSerialize: (value: SetPasswordResponse): Buffer => Buffer.from(SetPasswordResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetPasswordResponse => SetPasswordResponse.decode(value),
+  },
+  deletePassword: {
+    path: "/bellwether.v1.UserService/DeletePassword" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: DeletePasswordRequest): Buffer =>
+      Buffer.from(DeletePasswordRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): DeletePasswordRequest => DeletePasswordRequest.decode(value),
+    responseSerialize: (value: DeletePasswordResponse): Buffer =>
+      Buffer.from(DeletePasswordResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): DeletePasswordResponse => DeletePasswordResponse.decode(value),
+  },
   changeGrants: {
     path: "/bellwether.v1.UserService/ChangeGrants" as const,
     requestStream: false as const,
@@ -1072,6 +1315,8 @@ export interface UserServiceServer extends UntypedServiceImplementation {
   listUsers: handleUnaryCall<ListUsersRequest, ListUsersResponse>;
   createToken: handleUnaryCall<CreateTokenRequest, CreateTokenResponse>;
   revokeToken: handleUnaryCall<RevokeTokenRequest, RevokeTokenResponse>;
+  setPassword: handleUnaryCall<SetPasswordRequest, SetPasswordResponse>;
+  deletePassword: handleUnaryCall<DeletePasswordRequest, DeletePasswordResponse>;
   changeGrants: handleUnaryCall<ChangeGrantsRequest, ChangeGrantsResponse>;
 }
 
@@ -1150,6 +1395,36 @@ export interface UserServiceClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RevokeTokenResponse) => void,
+  ): ClientUnaryCall;
+  setPassword(
+    request: SetPasswordRequest,
+    callback: (error: ServiceError | null, response: SetPasswordResponse) => void,
+  ): ClientUnaryCall;
+  setPassword(
+    request: SetPasswordRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetPasswordResponse) => void,
+  ): ClientUnaryCall;
+  setPassword(
+    request: SetPasswordRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetPasswordResponse) => void,
+  ): ClientUnaryCall;
+  deletePassword(
+    request: DeletePasswordRequest,
+    callback: (error: ServiceError | null, response: DeletePasswordResponse) => void,
+  ): ClientUnaryCall;
+  deletePassword(
+    request: DeletePasswordRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: DeletePasswordResponse) => void,
+  ): ClientUnaryCall;
+  deletePassword(
+    request: DeletePasswordRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: DeletePasswordResponse) => void,
   ): ClientUnaryCall;
   changeGrants(
     request: ChangeGrantsRequest,

@@ -1,18 +1,18 @@
 /**
- * `bellwether user add|remove|list` and `bellwether token create|revoke`: manage users and their authentication
- * tokens.
+ * `bellwether user` and `bellwether token`: manage users, their passwords and their authentication tokens.
  */
+import { createReadStream } from 'node:fs';
 import type { Command } from 'commander';
 import { integer, nonEmpty } from '../base/arguments.js';
 import { type Context, withClient, withClientFlags } from '../base/client-command.js';
-import { BYTES_PER_SECOND_MIN } from '../../base/limits.js';
+import { BYTES_PER_SECOND_MIN, PASSWORD_BYTES_MAX } from '../../base/limits.js';
 import type { CliIo } from '../base/io.js';
 import { warnIfAuthorizationDisabled } from './grant.js';
 
 const USER = ['<user>', 'user name', nonEmpty] as const;
 
 export function addUserCommand(program: Command, io: CliIo): void {
-  const user = program.command('user').description('Add, remove and list users.');
+  const user = program.command('user').description('Add, remove and list users, and set their passwords.');
   withClientFlags(user.command('add'))
     .description(
       'Add a user with no permissions. The user "anonymous" represents clients without a token or certificate.',
@@ -45,6 +45,51 @@ export function addUserCommand(program: Command, io: CliIo): void {
   withClientFlags(user.command('list'))
     .description('List all users with their token IDs and quotas.')
     .action((_flags: unknown, command: Command) => withClient(io, command, printUsers));
+  addPasswordCommands(user, io);
+}
+
+function addPasswordCommands(user: Command, io: CliIo): void {
+  withClientFlags(user.command('set-password'))
+    .description("Set the SASL password for a user's Kafka clients. Reads the password from stdin or a file.")
+    .argument(...USER)
+    .option('--password-file <file>', 'file that contains the password (default: stdin)', nonEmpty)
+    .action(async (name: string, { passwordFile }: { readonly passwordFile?: string }, command: Command) => {
+      if (passwordFile === undefined && io.isStdinTty === true)
+        command.error(
+          'error: a terminal would display the password: pipe it to stdin, or use --password-file',
+        );
+      const password = await readPassword(
+        passwordFile === undefined ? io.stdin : createReadStream(passwordFile),
+      ).catch((error: unknown) =>
+        command.error(
+          `error: cannot read the password: ${error instanceof Error ? error.message : String(error)}`,
+        ),
+      );
+      await withClient(io, command, async (context) => {
+        await context.client.admin.setPassword(name, password);
+        await report(context, { user: name, password_set: true });
+      });
+    });
+  withClientFlags(user.command('delete-password'))
+    .description("Delete a user's password and close the connections that were authenticated with it.")
+    .argument(...USER)
+    .action((name: string, _flags: unknown, command: Command) =>
+      withClient(io, command, async (context) => {
+        await context.client.admin.deletePassword(name);
+        await report(context, { user: name, password_deleted: true });
+      }),
+    );
+}
+
+/** Reads a UTF-8 password and removes one trailing line break. */
+async function readPassword(input: AsyncIterable<Uint8Array>): Promise<string> {
+  let bytes = Buffer.alloc(0);
+  for await (const chunk of input) {
+    bytes = Buffer.concat([bytes, chunk]);
+    if (bytes.length > PASSWORD_BYTES_MAX + '\r\n'.length)
+      throw new Error(`it is longer than ${PASSWORD_BYTES_MAX} bytes`);
+  }
+  return new TextDecoder('utf-8', { fatal: true }).decode(bytes).replace(/\r?\n$/, '');
 }
 
 async function printUsers(context: Context): Promise<void> {

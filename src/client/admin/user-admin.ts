@@ -2,7 +2,7 @@
  * Admin client calls for users, tokens and grants. Only the idempotent calls are retried if the outcome is unknown.
  */
 import { UserServiceService } from '../../../gen/bellwether/v1/user_service.js';
-import type { Grant as WireGrant } from '../../../gen/bellwether/v1/user_service.js';
+import type { Grant as WireGrant, User as WireUser } from '../../../gen/bellwether/v1/user_service.js';
 import type { UnaryMethod } from '../network/call.js';
 import { checkList, checkObject, checkString } from '../base/checked-argument.js';
 import { checkedChoice, checkedOption } from '../base/checked-option.js';
@@ -10,7 +10,7 @@ import { queryAllBrokers } from './all-brokers.js';
 import type { Effect } from '../network/retry-policy.js';
 import type { Session } from '../routing/session.js';
 import type { CallOptions } from '../types/base.js';
-import type { Grant, Right, UserAdmin } from '../types/users.js';
+import type { Grant, Right, UserDescription, UserAdmin } from '../types/users.js';
 import {
   PERMISSION_NAMES,
   type PermissionName,
@@ -50,12 +50,7 @@ export function createUserAdmin(session: Session): UserAdmin {
       const responses = await queryAllBrokers(session, options, 'listUsers', (ask) =>
         ask(UserServiceService.listUsers, {}),
       );
-      const users = (responses[0]?.users ?? []).map(({ user, grants, tokens, bytesPerSecond }) => ({
-        user,
-        bytesPerSecond,
-        grants: grants.map(toGrant),
-        tokens: tokens.map(({ id, createdMs }) => ({ id, createdMs })),
-      }));
+      const users = (responses[0]?.users ?? []).map(toUser);
       return { users, rightsHold: responses.every(({ rightsHold }) => rightsHold) };
     },
     async createToken(user, options) {
@@ -67,6 +62,15 @@ export function createUserAdmin(session: Session): UserAdmin {
       checkString('user', user);
       checkString('id', id);
       await call(UserServiceService.revokeToken, { user, id }, 'write', options);
+    },
+    async setPassword(user, password, options) {
+      checkString('user', user);
+      checkString('password', password);
+      await call(UserServiceService.setPassword, { user, password }, 'idempotent_write', options);
+    },
+    async deletePassword(user, options) {
+      checkString('user', user);
+      await call(UserServiceService.deletePassword, { user }, 'write', options);
     },
     async grant(user, grants, options) {
       checkString('user', user);
@@ -89,6 +93,15 @@ function wireGrants(grants: readonly Grant[]): WireGrant[] {
     checkedChoice<Right>('right', right, PERMISSION_NAMES);
     return { right: WIRE_PERMISSIONS[right as PermissionName], name };
   });
+}
+
+function toUser({ user, grants, tokens, bytesPerSecond }: WireUser): UserDescription {
+  return {
+    user,
+    bytesPerSecond,
+    grants: grants.map(toGrant),
+    tokens: tokens.map(({ id, createdMs }) => ({ id, createdMs })),
+  };
 }
 
 function toGrant({ right, name }: WireGrant): Grant {

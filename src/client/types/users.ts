@@ -84,6 +84,18 @@ export interface UserAdmin {
    * @throws BellwetherError USER_NOT_FOUND
    */
   revokeToken(user: string, id: string, options?: CallOptions): Promise<void>;
+  /**
+   * Sets the SASL password for a user's Kafka clients, and closes the connections that used a different password.
+   *
+   * @throws BellwetherError USER_NOT_FOUND
+   */
+  setPassword(user: string, password: string, options?: CallOptions): Promise<void>;
+  /**
+   * Deletes a user's password and closes the connections that used it.
+   *
+   * @throws BellwetherError USER_NOT_FOUND
+   */
+  deletePassword(user: string, options?: CallOptions): Promise<void>;
   /** Adds grants to a user. This operation is idempotent. */
   grant(user: string, grants: readonly Grant[], options?: CallOptions): Promise<void>;
   /**

@@ -107,7 +107,7 @@ async function autoCreateTopic(
   }
 }
 
-function toTopicError(error: BellwetherError, requested: RequestedTopic | undefined) {
+export function toTopicError(error: BellwetherError, requested: RequestedTopic | undefined) {
   return {
     errorCode: codeOf(error, 'metadata'),
     name: requested?.topic === '' ? undefined : requested?.topic,
@@ -118,7 +118,7 @@ function toTopicError(error: BellwetherError, requested: RequestedTopic | undefi
   };
 }
 
-function toTopicMetadata(
+export function toTopicMetadata(
   { topic, topicId, partitions }: TopicDescription,
   endpoints: ReadonlyMap<string, Endpoint>,
   numberOf: (broker: string) => number,

@@ -85,12 +85,13 @@ async function brokerNumbers({ service, caller }: RequestContext): Promise<Reado
 /** Handles AlterPartitionReassignments. A null replica list cancels the partition's reassignment. */
 export const alterPartitionReassignments = serve(
   ALTER_PARTITION_REASSIGNMENTS,
-  async ({ topics, timeoutMs }, context) => {
+  async ({ topics, timeoutMs, allowReplicationFactorChange }, context) => {
     const { service, caller } = context;
     const nameOf = await brokerNames(context);
     const call = callOptions(timeoutMs);
     return {
       errorCode: KAFKA_ERROR.NONE,
+      allowReplicationFactorChange,
       responses: await mapPartitions(
         context,
         topics,
@@ -99,7 +100,12 @@ export const alterPartitionReassignments = serve(
           ...(await outcomeOf('partitions', () => {
             if (replicas === undefined) return service.cancelReassignment(caller, { topic, partition }, call);
             const brokers = replicas.map(nameOf);
-            return service.reassignPartition(caller, { topic, partition, replicas: brokers }, call);
+            const keepsReplicationFactor = context.version >= 1 && !allowReplicationFactorChange;
+            return service.reassignPartition(
+              caller,
+              { topic, partition, replicas: brokers, keepsReplicationFactor },
+              call,
+            );
           })),
         }),
       ),

@@ -12,10 +12,13 @@ import {
   int64,
   int8,
   nullableArray,
+  nullableNested,
   nullableString,
   saturatingInt64,
   string,
   throttleTimeMs,
+  uint16,
+  uuid,
 } from './schema.js';
 
 const RESOURCE = { resourceType: int8(), resourceName: string() };
@@ -152,27 +155,88 @@ export const DESCRIBE_LOG_DIRS = api({
   },
 });
 
-export const DESCRIBE_ACLS = api({
-  key: 29,
-  versions: [1, 3],
+export const ALTER_REPLICA_LOG_DIRS = api({
+  key: 34,
+  versions: [1, 2],
   flexible: 2,
+  request: { dirs: array({ path: string(), topics: array({ name: string(), partitions: array(int32()) }) }) },
+  response: {
+    throttleTimeMs: throttleTimeMs(),
+    results: array({
+      topicName: string(),
+      partitions: array({ partitionIndex: int32(), errorCode: int16() }),
+    }),
+  },
+});
+
+const REPLICA_STATE = {
+  replicaId: int32(),
+  replicaDirectoryId: uuid({ since: 2 }),
+  logEndOffset: int64(),
+  lastFetchTimestamp: int64({ since: 1 }),
+  lastCaughtUpTimestamp: int64({ since: 1 }),
+};
+
+export const DESCRIBE_QUORUM = api({
+  key: 55,
+  versions: [0, 2],
+  flexible: 0,
+  request: { topics: array({ topicName: string(), partitions: array({ partitionIndex: int32() }) }) },
+  response: {
+    errorCode: int16(),
+    errorMessage: nullableString({ since: 2 }),
+    topics: array({
+      topicName: string(),
+      partitions: array({
+        partitionIndex: int32(),
+        errorCode: int16(),
+        errorMessage: nullableString({ since: 2 }),
+        leaderId: int32(),
+        leaderEpoch: int32(),
+        highWatermark: int64(),
+        currentVoters: array(REPLICA_STATE),
+        observers: array(REPLICA_STATE),
+      }),
+    }),
+    nodes: array(
+      { nodeId: int32(), listeners: array({ name: string(), host: string(), port: uint16() }) },
+      { since: 2 },
+    ),
+  },
+});
+
+const CURSOR = { topicName: string(), partitionIndex: int32() };
+
+export const DESCRIBE_TOPIC_PARTITIONS = api({
+  key: 75,
+  versions: [0, 0],
+  flexible: 0,
   request: {
-    resourceTypeFilter: int8(),
-    resourceNameFilter: nullableString(),
-    patternTypeFilter: int8(),
-    principalFilter: nullableString(),
-    hostFilter: nullableString(),
-    operation: int8(),
-    permissionType: int8(),
+    topics: array({ name: string() }),
+    responsePartitionLimit: int32(),
+    cursor: nullableNested(CURSOR),
   },
   response: {
     throttleTimeMs: throttleTimeMs(),
-    ...ERROR,
-    resources: array({
-      ...RESOURCE,
-      patternType: int8(),
-      acls: array({ principal: string(), host: string(), operation: int8(), permissionType: int8() }),
+    topics: array({
+      errorCode: int16(),
+      name: nullableString(),
+      topicId: uuid(),
+      isInternal: bool(),
+      partitions: array({
+        errorCode: int16(),
+        partitionIndex: int32(),
+        leaderId: int32(),
+        leaderEpoch: int32(),
+        replicaNodes: array(int32()),
+        isrNodes: array(int32()),
+        eligibleLeaderReplicas: nullableArray(int32()),
+        lastKnownElr: nullableArray(int32()),
+        offlineReplicas: array(int32()),
+      }),
+      topicAuthorizedOperations: int32(),
     }),
+    nextCursor: nullableNested(CURSOR),
   },
 });
 
@@ -180,10 +244,11 @@ const PARTITION_ERROR = { partitionIndex: int32(), ...ERROR };
 
 export const ALTER_PARTITION_REASSIGNMENTS = api({
   key: 45,
-  versions: [0, 0],
+  versions: [0, 1],
   flexible: 0,
   request: {
     timeoutMs: int32(),
+    allowReplicationFactorChange: bool({ since: 1 }),
     topics: array({
       name: string(),
       partitions: array({ partitionIndex: int32(), replicas: nullableArray(int32()) }),
@@ -191,6 +256,7 @@ export const ALTER_PARTITION_REASSIGNMENTS = api({
   },
   response: {
     throttleTimeMs: throttleTimeMs(),
+    allowReplicationFactorChange: bool({ since: 1 }),
     ...ERROR,
     responses: array({ name: string(), partitions: array(PARTITION_ERROR) }),
   },

@@ -94,6 +94,18 @@ export const saturatingInt64 = scalar(0, {
   read: (r) => Math.max(Number.MIN_SAFE_INTEGER, Math.min(r.int64(), Number.MAX_SAFE_INTEGER)),
   write: (w, value) => w.int64(value),
 });
+export const uint16 = scalar(0, {
+  read: (r) => r.int16() & 0xffff,
+  write: (w, value) => w.int16((value << 16) >> 16),
+});
+export const float64 = scalar(0, {
+  read: (r) => r.take(8).readDoubleBE(),
+  write: (w, value) => {
+    const encoded = Buffer.alloc(8);
+    encoded.writeDoubleBE(value);
+    w.bytes(encoded);
+  },
+});
 export const bool = scalar(false, {
   read: (r) => r.int8() !== 0,
   write: (w, value) => w.int8(value ? 1 : 0),

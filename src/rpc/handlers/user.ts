@@ -45,6 +45,16 @@ export function userHandlers(service: Service, options: AdapterOptions): Service
       return {};
     }, options),
 
+    setPassword: adaptUnary(async (request, caller, call) => {
+      await service.setPassword(caller, request, call);
+      return {};
+    }, options),
+
+    deletePassword: adaptUnary(async (request, caller, call) => {
+      await service.deletePassword(caller, request, call);
+      return {};
+    }, options),
+
     changeGrants: adaptUnary(async ({ user, add, remove }, caller, call) => {
       const request = { user, add: add.map(grantOf), remove: remove.map(grantOf) };
       await service.changeGrants(caller, request, call);

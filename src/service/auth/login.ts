@@ -1,17 +1,18 @@
 /**
- * SASL authentication (RFC 4422) for Kafka clients, with the PLAIN and SCRAM-SHA-256 mechanisms. The password is a
- * token.
+ * SASL authentication (RFC 4422) for Kafka clients, with the PLAIN and SCRAM mechanisms. The client's secret is a
+ * token or a password.
  */
 
-import { type TokenRecord, tokenId } from '../../cluster/users.js';
+import { passwordId, SCRAM_MECHANISMS, type ScramMechanism, tokenId } from '../../cluster/users.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
 import { decodeUtf8, encodeUtf8 } from '../../records/utf8.js';
 import { challenge, type Challenge } from '../../security/scram.js';
 import { hashToken } from '../../security/tokens.js';
 import type { Call, Caller } from '../call/operation.js';
 import type { AuthBroker } from './auth-broker.js';
+import { findPassword, scramParameters, scramVerifiers } from './credentials.js';
 
-export const MECHANISMS = ['SCRAM-SHA-256', 'PLAIN'] as const;
+export const MECHANISMS = [...SCRAM_MECHANISMS, 'PLAIN'] as const;
 export type Mechanism = (typeof MECHANISMS)[number];
 
 /** Maximum size of a SASL message. A larger message fails authentication without being parsed. */
@@ -27,72 +28,89 @@ export interface LoginStep {
 /**
  * Processes the next SASL message from the client.
  *
- * @throws BellwetherError UNAUTHENTICATED if authentication fails, or NO_LEADER if the token is unknown and the
- * broker has not caught up with the metadata.
+ * @throws BellwetherError UNAUTHENTICATED if authentication fails, NO_LEADER if the secret is unknown and the
+ * broker has not caught up with the metadata, or any error of `findPassword`.
  */
 export type Login = (message: Uint8Array) => Promise<LoginStep>;
 
-/** The result of checking one SASL message against the user's tokens. */
+/** The result of checking one SASL message against the user's credentials. */
 interface Proof {
   readonly user: string;
-  /** The matching token, 'awaited' if the exchange needs another message, or undefined if authentication failed. */
-  readonly token: TokenRecord | 'awaited' | undefined;
+  /** ID of the matching token or password. Undefined if authentication failed or needs another message. */
+  readonly credential?: string | undefined;
+  readonly isIncomplete?: boolean;
   readonly reply: string;
 }
 
-type TokensOf = (user: string) => readonly TokenRecord[];
+type Prover = (message: string) => Proof | Promise<Proof>;
 
 export function beginLogin(
   broker: AuthBroker,
   { mechanism }: { readonly mechanism: Mechanism },
   { caller: { address }, clientState }: Call,
 ): Login {
-  const tokensOf: TokensOf = (user) => broker.cluster.state.users.get(user)?.tokens ?? [];
-  const prove = mechanism === 'PLAIN' ? plain(tokensOf) : scram(tokensOf);
+  const prove = mechanism === 'PLAIN' ? plain(broker) : scram(broker, mechanism);
   return async (message) => {
     const text = message.length > MESSAGE_BYTES_MAX ? '' : decodeUtf8(message);
-    let proof = prove(text);
-    if (proof.token === undefined && !broker.metadataBarrier.isCaughtUp) {
+    let proof = await prove(text);
+    if (proof.credential === undefined && proof.isIncomplete !== true && !broker.metadataBarrier.isCaughtUp) {
       await broker.metadataBarrier.wait('metadata');
       broker.metadataBarrier.checkCaughtUp();
-      proof = prove(text);
+      proof = await prove(text);
     }
-    const { user, token, reply } = proof;
-    if (token === 'awaited') return { reply: encodeUtf8(reply), caller: undefined };
-    if (token !== undefined) {
-      return { reply: encodeUtf8(reply), caller: { address, user, loginToken: tokenId(token) } };
+    const { user, credential, isIncomplete, reply } = proof;
+    if (isIncomplete === true) return { reply: encodeUtf8(reply), caller: undefined };
+    if (credential !== undefined) {
+      return { reply: encodeUtf8(reply), caller: { address, user, loginToken: credential } };
     }
-    const error = new BellwetherError('UNAUTHENTICATED', 'authentication failed: invalid user name or token');
+    const error = new BellwetherError(
+      'UNAUTHENTICATED',
+      'authentication failed: invalid user name, token or password',
+    );
     clientState.callers.denials.record(error, address);
     throw error;
   };
 }
 
-/** Implements SASL/PLAIN, whose single message contains the authorization identity, the user name and the token. */
-function plain(tokensOf: TokensOf): (message: string) => Proof {
-  return (message) => {
+/** Implements SASL/PLAIN, whose single message contains the authorization identity, the user name and the secret. */
+function plain({ cluster }: AuthBroker): Prover {
+  return async (message) => {
     const [authorizationId = '', user = '', secret = ''] = message.split('\0');
+    if (!['', user].includes(authorizationId)) return { user, reply: '' };
     const sha256 = hashToken(secret);
-    const token = tokensOf(user).find((each) => each.sha256 === sha256);
-    return { user, token: ['', user].includes(authorizationId) ? token : undefined, reply: '' };
+    const token = cluster.state.users.get(user)?.tokens.find((each) => each.sha256 === sha256);
+    if (token !== undefined) return { user, credential: tokenId(token), reply: '' };
+    const password = await findPassword(cluster.state.users, user, secret);
+    return { user, credential: password && passwordId(password), reply: '' };
   };
 }
 
-function scram(tokensOf: TokensOf): (message: string) => Proof {
+function scram({ cluster, metadataBarrier }: AuthBroker, mechanism: ScramMechanism): Prover {
+  const wasCaughtUp = metadataBarrier.isCaughtUp;
   let pending: Challenge | undefined;
   return (message) => {
+    const { users } = cluster.state;
     if (pending === undefined) {
-      pending = challenge(message);
-      return { user: '', token: pending && 'awaited', reply: pending?.text ?? '' };
+      pending = challenge(message, (user) => scramParameters(users, user, mechanism));
+      return { user: '', isIncomplete: pending !== undefined, reply: pending?.text ?? '' };
     }
-    const { user } = pending;
-    const proven = pending.verify(message, tokensOf(user));
-    return { user, token: proven?.by, reply: proven?.text ?? '' };
+    const { user, parameters } = pending;
+    const proven = pending.verify(message, scramVerifiers(users.get(user), mechanism));
+    if (
+      proven === undefined &&
+      !wasCaughtUp &&
+      scramParameters(users, user, mechanism).salt !== parameters.salt
+    )
+      throw new BellwetherError(
+        'NO_LEADER',
+        'the SCRAM challenge was based on outdated metadata: authenticate again',
+      );
+    return { user, credential: proven?.by.id, reply: proven?.text ?? '' };
   };
 }
 
 /**
- * Calls `ended` if the connection's authentication token is revoked. Returns a function that stops watching for
+ * Calls `ended` if the connection's token or password is revoked. Returns a function that stops watching for
  * revocation.
  */
 export function followLogin(

@@ -9,6 +9,7 @@ import {
   tokenId,
   type User,
 } from '../../cluster/users.js';
+import { hasFeature } from '../../base/feature-level.js';
 import { ANONYMOUS, isUserName } from '../../base/config.js';
 import { BYTES_PER_SECOND_MIN, GRANTS_MAX } from '../../base/limits.js';
 import { createVerifier } from '../../security/scram.js';
@@ -21,7 +22,7 @@ export interface UserRequest {
   readonly user: string;
 }
 
-function checkUser({ user }: UserRequest): void {
+export function checkUser({ user }: UserRequest): void {
   if (!isUserName(user))
     throw invalid('user', 'must be 1 to 64 characters from a-z, A-Z, 0-9, ".", "_", "@" and "-"', user);
 }
@@ -42,6 +43,8 @@ export interface AddUserRequest extends UserRequest {
    * means unlimited. If omitted, the quota is unchanged.
    */
   readonly bytesPerSecond?: number | undefined;
+  /** Validates the request without applying it. */
+  readonly isDryRun?: boolean;
 }
 
 /**
@@ -51,18 +54,19 @@ export interface AddUserRequest extends UserRequest {
  */
 export async function addUser(
   broker: AuthBroker,
-  { user, bytesPerSecond }: AddUserRequest,
+  { user, bytesPerSecond, isDryRun = false }: AddUserRequest,
   { timeoutMs }: Call,
 ): Promise<void> {
   if (bytesPerSecond !== 0) {
     checkInt('bytes_per_second', bytesPerSecond, BYTES_PER_SECOND_MIN, Number.MAX_SAFE_INTEGER);
   }
+  if (isDryRun) return checkUser({ user });
   const quota = bytesPerSecond === undefined ? {} : { bytesPerSecond };
   await submit(broker, { kind: 'putUser', user, ...quota }, timeoutMs);
 }
 
 /**
- * Deletes a user, including the user's tokens and grants, and closes the user's open streams.
+ * Deletes a user, including the user's tokens, passwords and grants, and closes the user's open streams.
  *
  * @throws BellwetherError USER_NOT_FOUND, or any error of `submitCommand`.
  */
@@ -102,7 +106,10 @@ export async function createToken(
   const token = generateToken();
   const sha256 = hashToken(token);
   const createdMs = Math.floor(broker.clock.wallMs());
-  const record = { sha256, ...createVerifier(user, token), createdMs };
+  const sha512Keys = hasFeature(broker.cluster.state, 'scramCredentials') && {
+    scramSha512: createVerifier(user, token, 'SCRAM-SHA-512'),
+  };
+  const record = { sha256, ...createVerifier(user, token), ...sha512Keys, createdMs };
   await submit(broker, { kind: 'addToken', user, token: record }, timeoutMs);
   return { id: tokenId(record), token };
 }

@@ -10,7 +10,7 @@ import {
   type Right,
   PERMISSION_RESOURCE_TYPE,
   PERMISSIONS,
-  tokenId,
+  hasCredential,
 } from '../../cluster/users.js';
 import { ANONYMOUS } from '../../base/config.js';
 import { BellwetherError } from '../../errors/bellwether-error.js';
@@ -25,7 +25,7 @@ export interface Credentials {
   readonly user?: string;
   /** The bearer token sent with the request, not yet verified. The token takes precedence over `user`. */
   readonly token?: string;
-  /** ID of the token used for SASL authentication. Revoking the token ends the SASL session. */
+  /** ID of the token or password used for SASL authentication. Revoking it ends the SASL session. */
   readonly loginToken?: string;
 }
 
@@ -146,12 +146,12 @@ function userOf(users: Users, { user, token, loginToken }: Credentials): string 
     return users.ofToken(hashToken(token)) ?? new BellwetherError('UNAUTHENTICATED', unknown);
   }
   if (user === undefined) return ANONYMOUS;
-  const isRevoked =
-    loginToken !== undefined && !users.get(user)?.tokens.some((each) => tokenId(each) === loginToken);
+  const known = users.get(user);
+  const isRevoked = loginToken !== undefined && (known === undefined || !hasCredential(known, loginToken));
   if (!isRevoked) return user;
   return new BellwetherError(
     'UNAUTHENTICATED',
-    `the token that user ${user} authenticated with has been revoked`,
+    `the token or password that user ${user} authenticated with has been revoked`,
     {
       metadata: { user },
     },

@@ -145,6 +145,9 @@ export const AUTHORIZATION_RULES = {
   describeHealth: onAnyResource('monitor'),
   listBrokers: onAnyResource('monitor'),
   listReassignments: onAnyResource('monitor'),
+  describeQuorum: onAnyResource('monitor'),
+  /** Serves AlterReplicaLogDirs, which is part of a reassignment. */
+  hostsReplica: onAnyResource('admin'),
   addBroker: onAnyResource('admin'),
   removeBroker: onAnyResource('admin'),
   replaceBroker: onAnyResource('admin'),
@@ -159,5 +162,8 @@ export const AUTHORIZATION_RULES = {
   listUsers: onAnyResource('admin'),
   createToken: onAnyResource('admin'),
   revokeToken: onAnyResource('admin'),
+  setPassword: onAnyResource('admin'),
+  deletePassword: onAnyResource('admin'),
+  alterScramCredentials: onAnyResource('admin'),
   changeGrants: onAnyResource('admin'),
 };

@@ -8,7 +8,14 @@ import { isSettled } from '../../cluster/desired.js';
 import type { Move } from '../../cluster/evacuation.js';
 import { BROKERS_MAX } from '../../base/limits.js';
 import type { BrokerId } from '../../raft/types.js';
-import { checkCount, checkDistinct, checkName, checkPartitionRef, checkTopicName } from '../call/fields.js';
+import {
+  checkCount,
+  checkDistinct,
+  checkName,
+  checkPartitionRef,
+  checkTopicName,
+  invalid,
+} from '../call/fields.js';
 import { leaderReplica } from '../call/leader-replica.js';
 import type { Call, PartitionRef } from '../call/operation.js';
 import { knownTopic } from '../topics/topics.js';
@@ -22,13 +29,26 @@ import type { ClusterBroker } from './cluster-broker.js';
  */
 export async function reassignPartition(
   broker: ClusterBroker,
-  { topic, partition, replicas }: Move,
+  {
+    topic,
+    partition,
+    replicas,
+    keepsReplicationFactor = false,
+  }: Move & { readonly keepsReplicationFactor?: boolean },
   { timeoutMs }: Call,
 ): Promise<void> {
   checkCount('replicas', replicas, 1, BROKERS_MAX);
   for (const replica of replicas) checkName('replicas', replica);
   checkDistinct('replicas', replicas);
   checkPartitionRef({ topic, partition });
+  const current = keepsReplicationFactor ? knownTopic(broker, topic).partitions[partition] : undefined;
+  const factor = (current?.target ?? current?.replicas ?? replicas).length;
+  if (factor !== replicas.length)
+    throw invalid(
+      'replication_factor',
+      `must remain ${String(factor)}, because the request does not allow a change`,
+      replicas.length,
+    );
   const leftMs = countdown(broker.clock, timeoutMs);
   await submitCommand(broker, { kind: 'reassignPartition', topic, partition, replicas }, timeoutMs);
   if (topic === GROUPS_TOPIC) await broker.coordinator.topic.ensureListed(leftMs());
@@ -77,18 +97,28 @@ export interface LogSummary {
 }
 
 /**
- * Returns the log size and offsets of a topic's partitions. Includes only the partitions that this broker leads.
+ * Returns the log size and offsets of a topic's partitions. Includes only the partitions that this broker leads,
+ * unless `includesFollowers` is set.
  *
  * @throws BellwetherError Any error of `knownTopic`.
  */
-export function describeLogs(broker: ClusterBroker, { topic }: { readonly topic: string }): LogSummary[] {
+export function describeLogs(
+  broker: ClusterBroker,
+  { topic, includesFollowers = false }: { readonly topic: string; readonly includesFollowers?: boolean },
+): LogSummary[] {
   checkTopicName(topic);
   return knownTopic(broker, topic).partitions.flatMap(({ partition, group }) => {
     const replica = broker.replica(group);
-    if (replica?.leads !== true) return [];
+    if (replica === undefined || !(replica.leads || includesFollowers)) return [];
     const { bytes, logStartOffset, highWatermark } = replica.log;
     return [{ partition, bytes, logStartOffset, highWatermark, term: replica.group.raft.term }];
   });
+}
+
+/** Returns whether this broker has a replica of the partition. */
+export function hostsReplica(broker: ClusterBroker, { topic, partition }: PartitionRef): boolean {
+  const group = broker.cluster.state.topics.get(topic)?.partitions[partition]?.group;
+  return group !== undefined && broker.replica(group) !== undefined;
 }
 
 export interface MemberDescription {

@@ -129,6 +129,10 @@ it.each([
   ['an unknown broker', [9], KAFKA_ERROR.INVALID_REPLICA_ASSIGNMENT],
 ])('AlterPartitionReassignments rejects %s', async (_, replicas, errorCode) => {
   const topics = [{ name, partitions: [{ partitionIndex: 0, replicas }] }];
-  const { responses } = await raw.ask(ALTER_PARTITION_REASSIGNMENTS, 0, { timeoutMs: 10_000, topics });
+  const { responses } = await raw.ask(ALTER_PARTITION_REASSIGNMENTS, 0, {
+    allowReplicationFactorChange: true,
+    timeoutMs: 10_000,
+    topics,
+  });
   expect(responses[0]!.partitions).toMatchObject([{ errorCode }]);
 });

@@ -31,7 +31,7 @@ const ALIASES: Readonly<Record<string, string>> = {
   partition_responses: 'partitions',
 };
 
-const INTEGER_BYTES: Readonly<Record<string, number>> = { int8: 1, int16: 2, int32: 4, int64: 8 };
+const INTEGER_BYTES: Readonly<Record<string, number>> = { int8: 1, int16: 2, uint16: 2, int32: 4, int64: 8 };
 
 /** An encoded value, and a check of what our codec decodes from it. */
 interface Example {
@@ -76,6 +76,7 @@ class ExampleEncoder {
     });
     const [text, size] = [Buffer.from(`v${value}`), INTEGER_BYTES[type]];
     if (size !== undefined) return example(value, Buffer.alloc(size - 1), Buffer.of(value));
+    if (type === 'float64') return example(value, Buffer.from(Float64Array.of(value).buffer).reverse());
     if (type === 'boolean') return example(value % 2 === 1, Buffer.of(value % 2));
     if (type === 'string') return example(text.toString(), this.#length(text.length, 2), text);
     if (type === 'bytes' || type === 'records') return example(text, this.#length(text.length, 4), text);
