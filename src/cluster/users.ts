@@ -47,6 +47,8 @@ export interface PasswordRecord extends ScramKeys {
   /** In hexadecimal. */
   readonly salt: string;
   readonly iterations: number;
+  /** A random secret, in hexadecimal, from which brokers derive the SCRAM challenges for unknown users. */
+  readonly decoyKey: string;
 }
 
 /** Returns the ID that ties a SASL session to a password. The ID changes when the credential changes. */
@@ -154,8 +156,13 @@ export function isScramMechanism(value: unknown): value is ScramMechanism {
 
 /** Returns whether a parsed JSON value is a valid `PasswordRecord`. */
 export function isPasswordRecord(value: unknown): value is PasswordRecord {
-  const { mechanism, salt, iterations, ...keys } = fieldsOf(value);
-  return isScramMechanism(mechanism) && isHex(salt) && Number.isSafeInteger(iterations) && isScramKeys(keys);
+  const { mechanism, salt, iterations, decoyKey, ...keys } = fieldsOf(value);
+  return (
+    isScramMechanism(mechanism) &&
+    [salt, decoyKey].every(isHex) &&
+    Number.isSafeInteger(iterations) &&
+    isScramKeys(keys)
+  );
 }
 
 function isScramKeys(value: unknown): boolean {

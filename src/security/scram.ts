@@ -26,6 +26,7 @@ export const ITERATIONS_MAX = 16_384;
 const SALT_BYTES = 16;
 /** A random salt has the length and digits of the salts that Kafka's Java client generates. */
 const RANDOM_SALT_BYTES = 25;
+const DECOY_KEY_BYTES = 32;
 const SALT_DIGITS = '0123456789abcdefghijklmnopqrstuvwxyz';
 const NONCE_BYTES = 18;
 
@@ -56,17 +57,25 @@ export function randomSalt(): string {
   return textSalt(randomBytes(RANDOM_SALT_BYTES));
 }
 
+export function randomDecoyKey(): string {
+  return randomBytes(DECOY_KEY_BYTES).toString('hex');
+}
+
 function textSalt(random: Uint8Array): string {
   return Buffer.from(random.map((byte) => SALT_DIGITS.charCodeAt(byte % SALT_DIGITS.length))).toString('hex');
 }
 
 /**
  * Returns the parameters for a name without credentials. Half of the names resemble a user with tokens, and the others
- * resemble `model`, a stored password. Its key is the secret, so all brokers agree and a client cannot predict the result.
+ * resemble `model`, a stored password. The result must not depend on the password, because a client could then test
+ * guesses offline. It depends on the stored `decoyKey`, so all brokers agree and a client cannot predict it.
  */
-export function decoyParameters(name: string, model: ScramParameters & Verifier): ScramParameters {
+export function decoyParameters(
+  name: string,
+  model: ScramParameters & { readonly decoyKey: string },
+): ScramParameters {
   const { mechanism, iterations } = model;
-  const seed = createHmac('sha256', model.serverKey).update(`decoy/${name}`).digest();
+  const seed = createHmac('sha256', model.decoyKey).update(`decoy/${name}`).digest();
   if (seed.readUInt8() % 2 === 0) return tokenParameters(name, mechanism);
   const modelSalt = Buffer.from(model.salt, 'hex');
   const random = Buffer.from(hkdfSync('sha256', seed, '', 'salt', modelSalt.length));

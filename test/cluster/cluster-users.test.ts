@@ -49,7 +49,13 @@ describe('users', () => {
 
   it('keep their passwords and SCRAM-SHA-512 token keys in a snapshot', () => {
     const keys = { storedKey: 'ab', serverKey: 'cd' };
-    const password = { mechanism: 'SCRAM-SHA-512', salt: 'ef', iterations: 4_096, ...keys } as const;
+    const password = {
+      mechanism: 'SCRAM-SHA-512',
+      salt: 'ef',
+      iterations: 4_096,
+      decoyKey: '01',
+      ...keys,
+    } as const;
     apply({ kind: 'changePasswords', user: 'bob', set: [password], remove: [] });
     apply({ kind: 'addToken', user: 'bob', token: { ...token('a'), scramSha512: keys } });
     const again = ClusterState.fromJson(JSON.parse(JSON.stringify(state.toJson())));

@@ -87,10 +87,15 @@ it('gives unknown names stable parameters that resemble both token users and pas
     iterations: 8_192,
     storedKey: 'ab',
     serverKey: 'cd',
+    decoyKey: '01',
   } as const;
   const names = Array.from({ length: 20 }, (_, i) => `user${i}`);
   const decoys = names.map((name) => decoyParameters(name, model));
   expect(names.map((name) => decoyParameters(name, model))).toEqual(decoys);
+  // A challenge that depends on the password would let a client test guesses offline.
+  const otherPassword = { ...model, storedKey: '12', serverKey: '34' };
+  expect(names.map((name) => decoyParameters(name, otherPassword))).toEqual(decoys);
+  expect(names.map((name) => decoyParameters(name, { ...model, decoyKey: '02' }))).not.toEqual(decoys);
   expect(new Set(decoys.map(({ salt }) => salt)).size).toBe(names.length);
   const shapes = (all: typeof decoys) =>
     new Set(all.map(({ salt, iterations }) => `${salt.length}/${iterations}`));

@@ -16,6 +16,7 @@ import {
   ITERATIONS_MAX,
   ITERATIONS_MIN,
   keyBytesOf,
+  randomDecoyKey,
   randomSalt,
   tokenParameters,
   verifierOf,
@@ -73,7 +74,7 @@ export async function setPassword(
       salt: randomSalt(),
     };
     const parameters = tokens.length > 0 ? shared : own;
-    set.push({ ...parameters, ...(await deriveVerifier(password, parameters)) });
+    set.push({ decoyKey: randomDecoyKey(), ...parameters, ...(await deriveVerifier(password, parameters)) });
   }
   await submit(broker, { user, set, remove: [] }, call);
 }
@@ -125,6 +126,7 @@ function toRecord({ mechanism, iterations, salt, saltedPassword }: SaltedPasswor
     mechanism,
     salt: Buffer.from(salt).toString('hex'),
     iterations,
+    decoyKey: randomDecoyKey(),
     ...verifierOf(mechanism, saltedPassword),
   };
 }
