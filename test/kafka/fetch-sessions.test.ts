@@ -126,6 +126,20 @@ it('a leader change ends the wait, and the partition is served again when the le
   expect(await fetch(3, {}, WAITING)).toEqual([[1, 0, 1, true]]);
 });
 
+it.each([
+  { minBytes: 1, isLimited: true },
+  { minBytes: 2, isLimited: false },
+])('with minBytes $minBytes, the broker limits the wait: $isLimited', async ({ minBytes, isLimited }) => {
+  const { fetch, produce } = await setUp();
+  const wait = vi.spyOn(ReadSet.prototype, 'waitForChange');
+  onTestFinished(() => wait.mockRestore());
+  const waiting = fetch(-1, ALL, { ...WAITING, minBytes });
+  await vi.waitFor(() => expect(wait).toHaveBeenCalled(), EVENTUALLY);
+  expect(wait.mock.calls[0]![1] <= 10_000).toBe(isLimited);
+  await produce(0);
+  await waiting;
+});
+
 it('the deletion of the topic ends the wait', async () => {
   const { topic, fetch } = await setUp();
   await fetch(0, { 0: 0 });

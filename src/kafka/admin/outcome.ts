@@ -19,7 +19,6 @@ export interface Outcome {
 export const SUCCESS: Outcome = { errorCode: KAFKA_ERROR.NONE };
 
 const USER_CODES: Partial<Record<Reason, number>> = {
-  USER_NOT_FOUND: KAFKA_ERROR.RESOURCE_NOT_FOUND,
   USER_CHANGE_REFUSED: KAFKA_ERROR.INVALID_REQUEST,
 };
 
